@@ -7,7 +7,7 @@ use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, TASK_RANGE_VALUES_MAX};
 
 use super::{
     evidence::range_checksum,
-    point::{PointEvaluator, PointValue},
+    point::{PointEvaluator, PointRules, PointValue, Untested},
     rules::AnswerRules,
     work::{EvalStop, refuse},
 };
@@ -24,19 +24,25 @@ pub(super) fn answer(
         return Err(refuse(RefusalKind::Work, message));
     }
     let scan = Scan::of_range(&variable, first..=last, body);
-    let evaluator =
-        PointEvaluator::new(&scan, rules, rules.budget_units(RANGE_VALUE_WORK_UNITS_MAX), control)?;
+    let point_rules = PointRules {
+        answers: rules,
+        point_units: rules.budget_units(RANGE_VALUE_WORK_UNITS_MAX),
+        captured: &[],
+        control,
+    };
+    let evaluator = PointEvaluator::new(&scan, point_rules)?;
     let mut sum = 0_u128;
     let mut weakest = None;
     let mut coverage = evaluator.initial_coverage();
     for value in first..=last {
-        let result = evaluator.evaluate(&[value]).map_err(|stop| match stop {
-            EvalStop::Refused(refusal) => refuse(
-                refusal.kind,
-                Words::AtValue.of([variable.as_str().into(), Message::shown(value), refusal.message]),
-            ),
-            cancelled @ EvalStop::Cancelled(_) => cancelled,
-        })?;
+        let result =
+            evaluator.evaluate(&[value], Untested::Filter, &mut Vec::new()).map_err(|stop| match stop {
+                EvalStop::Refused(refusal) => refuse(
+                    refusal.kind,
+                    Words::AtValue.of([variable.as_str().into(), Message::shown(value), refusal.message]),
+                ),
+                cancelled @ EvalStop::Cancelled(_) => cancelled,
+            })?;
         sum = sum.wrapping_add(result.checksum);
         coverage |= result.coverage;
         match result.value {

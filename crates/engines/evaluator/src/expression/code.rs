@@ -145,11 +145,26 @@ impl ValueSource {
 pub(super) struct EvalCode {
     operations: Vec<EvalOp>,
     functions: Vec<CodeAddress>,
+    reducers: Vec<ReducerSpan>,
+}
+
+/// The code of a reducer.
+#[derive(Debug)]
+pub(super) struct ReducerSpan {
+    pub(super) begin: CodeAddress,
+    /// The address after its last operation.
+    pub(super) end: CodeAddress,
+    /// The place of its header in memory.
+    pub(super) header: usize,
 }
 
 impl EvalCode {
     pub(super) fn operations(&self) -> &[EvalOp] {
         &self.operations
+    }
+
+    pub(super) fn reducers(&self) -> &[ReducerSpan] {
+        &self.reducers
     }
 
     pub(super) fn function(&self, index: usize) -> CodeAddress {
@@ -246,7 +261,6 @@ impl<'e> CodeBuilder<'e> {
     }
 
     /// Like [`Self::add`], for the operands of [`Evaluator::list`](super::evaluator::Evaluator::list).
-    #[allow(dead_code, reason = "the walk of a scan is about to use it")]
     pub(super) fn add_list(&mut self, values: &'e Values, variables: usize) -> CodeAddress {
         let address = self.code.operations.len();
         for part in values.parts() {
@@ -468,7 +482,7 @@ impl<'e> CodeBuilder<'e> {
         mut scope: CodeScope,
     ) {
         let events = HeaderCoverage::of(header, self.headers);
-        self.emit(EvalOp::BeginReducer(reducer, events.reached));
+        let begin = self.emit(EvalOp::BeginReducer(reducer, events.reached));
         let has_guards = header.variables.iter().any(|variable| variable.guard.is_some());
         let is_box = !has_guards
             && header.variables.iter().skip(1).all(|variable| is_independent(variable, scope.next_slot()));
@@ -516,6 +530,8 @@ impl<'e> CodeBuilder<'e> {
         if let Some(recurrence) = &header.recurrence {
             self.emit(EvalOp::Unbind(recurrence.starts.len()));
         }
+        let end = self.code.operations.len();
+        self.code.reducers.push(ReducerSpan { begin, end, header: std::ptr::from_ref(header).addr() });
     }
 
     /// Binds the variables of a recurrence after those of `inner`, and returns the scope that sees them.

@@ -1,6 +1,8 @@
 //! Runs the code of any expression, exactly or with enclosures. This is the general evaluator, with which every fast
 //! path must agree. It does not recurse, so its use of the stack does not depend on the expression.
 
+mod scans;
+
 use expression::{BinaryOperator, Comparison, Function, Slot};
 use job::expressions::{Coverage, RefusalKind, Uncertainty};
 use wire::limits::EVALUATION_HELD_BITS_MAX;
@@ -18,6 +20,7 @@ use super::{
     predicate,
     prime::Primality,
     remainder::DividendCode,
+    requests::LineRequests,
     term::Arithmetic,
     truth::Truth,
     value::{StackValue, TermValue},
@@ -46,6 +49,10 @@ pub(super) struct Evaluator<'a> {
     /// The guards that are being evaluated. The innermost comes last.
     guards: Vec<OpenGuard>,
     unmeasured_bits: u64,
+    trusts_probable_primes: bool,
+    requests: Option<Box<LineRequests<'a>>>,
+    /// The spent work at which `requests` next looks at the running reducers.
+    next_look_units: u64,
 }
 
 /// The state to which an evaluation returns if a guard is undefined. That is refused only at a point behind the guard.
@@ -78,6 +85,9 @@ impl<'a> Evaluator<'a> {
             loops: OpenLoops::default(),
             guards: Vec::new(),
             unmeasured_bits: 0,
+            trusts_probable_primes: false,
+            requests: None,
+            next_look_units: u64::MAX,
         }
     }
 
@@ -95,7 +105,6 @@ impl<'a> Evaluator<'a> {
 
     /// Evaluates the values of a variable, whose operands [`CodeBuilder::add_list`](super::code::CodeBuilder::add_list)
     /// has put at `start`.
-    #[allow(dead_code, reason = "the walk of a scan is about to use it")]
     pub(super) fn list(&mut self, start: CodeAddress, kind: ListKind) -> Result<ValueList, EvalStop> {
         self.run(start)?;
         self.pop_list(kind).map_err(|stop| self.advise(stop, None))
@@ -108,10 +117,18 @@ impl<'a> Evaluator<'a> {
         value_text(work, &value, rules.digits(), limits.last_bits).map_err(|stop| self.advise(stop, None))
     }
 
-    /// Evaluates the constants of a scan, each of which sees those before it. Threads may share the values.
-    pub(super) fn constants(&mut self, starts: &[CodeAddress]) -> Result<Vec<StackValue>, EvalStop> {
+    /// Evaluates the constants of a scan, each of which sees those before it. Threads may share the values. A
+    /// value that is `given` is not evaluated.
+    pub(super) fn constants(
+        &mut self,
+        starts: &[CodeAddress],
+        given: &[Option<StackValue>],
+    ) -> Result<Vec<StackValue>, EvalStop> {
         for (slot, start) in (0..).map(Slot).zip(starts) {
-            self.run(*start)?;
+            match given.get(slot.0 as usize) {
+                Some(Some(value)) => self.values.push(value.clone()),
+                _ => self.run(*start)?,
+            }
             let value = self.pop_bound().map_err(|stop| self.advise(stop, None))?;
             self.variables.bind(slot, value);
         }
@@ -253,12 +270,20 @@ impl<'a> Evaluator<'a> {
             }
             EvalOp::Return => return self.returns.pop().ok_or_else(malformed),
             EvalOp::BeginReducer(reducer, reached) => {
+                if self.requests.is_some()
+                    && let Some(end) = self.pass_known_reducer(next - 1)?
+                {
+                    return Ok(end);
+                }
                 self.cover(*reached);
                 self.arithmetic.charge_step()?;
                 self.loops.begin_reducer(*reducer, &self.arithmetic);
             }
             EvalOp::BeginRange(shape) => self.begin_range(*shape)?,
             EvalOp::NextValue(target) => {
+                if self.arithmetic.work.spent() > self.next_look_units {
+                    self.look_at_reducers()?;
+                }
                 return jump_if(
                     !self.loops.next_value(&mut self.variables, &mut self.arithmetic.work)?,
                     target,
@@ -363,7 +388,7 @@ impl<'a> Evaluator<'a> {
 
     #[inline]
     fn variable(&mut self, slot: Slot) -> Result<(), EvalStop> {
-        match self.variables.get(slot).ok_or_else(malformed)? {
+        match self.variables.get(slot).ok_or_else(|| self.variables.refusal(slot))? {
             StackValue::Word(word) => {
                 self.values.push(StackValue::Word(*word));
                 self.arithmetic.charge_step()
@@ -475,6 +500,7 @@ impl<'a> Evaluator<'a> {
         self.truths.push(match primality {
             Primality::Prime => Truth::True,
             Primality::Composite => Truth::False(None),
+            Primality::Probable if self.trusts_probable_primes => Truth::True,
             Primality::Probable => Truth::Unknown(Uncertainty::ProbablePrime),
         });
         Ok(())

@@ -67,6 +67,15 @@ struct OpenRange {
     guard: Result<Truth, Box<Refusal>>,
 }
 
+/// How far a reducer has come. Its ranges count as long as they are at its current point.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct ReducerProgress {
+    pub(super) points: u64,
+    /// The points up to the current one.
+    pub(super) passed: u64,
+    pub(super) turns: u64,
+}
+
 /// How many loops of each kind are running.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LoopDepths {
@@ -318,6 +327,36 @@ impl OpenLoops {
             IterationResult::Steps => StackValue::Word(open.turns.into()),
         };
         Ok(EndedLoop { result: LoopResult::Value(value), turns: open.turns })
+    }
+
+    pub(super) fn reducer_count(&self) -> usize {
+        self.reducers.len()
+    }
+
+    pub(super) fn has_iteration(&self) -> bool {
+        !self.iterations.is_empty()
+    }
+
+    /// Returns whether the length of a range shows that it exceeds the budget.
+    pub(super) fn cannot_finish(&self) -> bool {
+        self.sample_end.is_some()
+    }
+
+    /// Returns the progress of each reducer, from the outermost.
+    pub(super) fn reducer_progress(&self) -> Vec<ReducerProgress> {
+        let ends = self.reducers.iter().skip(1).map(|inner| inner.outer_ranges).chain([self.ranges.len()]);
+        let progress = |(open, end): (&OpenReducer, usize)| {
+            let mut points = 1_u64;
+            let mut earlier = 0_u64;
+            for OpenRange { progress, .. } in &self.ranges[open.outer_ranges..end] {
+                let values = progress.begun() + progress.remaining();
+                points = points.saturating_mul(values.max(1));
+                earlier =
+                    earlier.saturating_mul(values.max(1)).saturating_add(progress.begun().saturating_sub(1));
+            }
+            ReducerProgress { points, passed: earlier.saturating_add(1), turns: open.turns }
+        };
+        self.reducers.iter().zip(ends).map(progress).collect()
     }
 
     pub(super) fn progress(&self) -> Vec<&RangeProgress> {

@@ -48,6 +48,8 @@
 //! value of a variable other than the last, and for each term that it combines. A list also pays for its values when it
 //! begins (`lists`).
 //!
+//! From version 7 on, a reducer that exceeds the budget is answered with the request for a scan (`requests`).
+//!
 //! # Evaluators
 //!
 //! Any two evaluators that produce an answer produce the same one:
@@ -74,6 +76,7 @@ mod evaluator;
 mod evidence;
 mod exact;
 mod exact_function;
+pub(crate) mod fixed;
 pub(crate) mod history;
 mod integers;
 mod interval;
@@ -90,9 +93,11 @@ pub(crate) mod point;
 mod predicate;
 mod prime;
 mod prime_count;
+pub(crate) mod quick;
 mod radix;
 mod relation;
 mod remainder;
+mod requests;
 mod residue;
 mod rules;
 mod sharing;
@@ -105,14 +110,15 @@ mod wide;
 mod work;
 
 use arithmetic::control::{Cancelled, Control};
-use expression::{Expression, Statement, parse_in};
-use job::expressions::{Answer, RefusalKind, Words};
+use expression::{Expression, Scan, ScanSource, Statement, parse_in};
+use job::expressions::{Answer, KnownScan, RefusalKind, Words};
 use wire::limits::WORK_UNITS_MAX;
 
 use self::{
-    code::CodeBuilder,
+    code::{CodeBuilder, EvalCode},
     evaluator::Evaluator,
     evidence::{DigestEvidence, Evidence},
+    requests::LineRequests,
     term::Arithmetic,
     truth::Truth,
     variables::Variables,
@@ -145,18 +151,28 @@ pub fn answer(text: &str, rules: AnswerRules, control: &Control) -> Result<Answe
 /// # Errors
 /// If the computation is cancelled.
 pub fn answer_generally(text: &str, rules: AnswerRules, control: &Control) -> Result<Answer, Cancelled> {
-    let outcome = match parse_in(text, rules.answers.dialect()) {
-        Ok(Statement::Plain(expression)) => match answer_plain(&expression, rules, control) {
-            Err(EvalStop::Refused(first)) => {
-                residue::retry_modulo_primes(text, &expression, *first, rules, control)
-            }
-            other => other,
-        },
-        Ok(Statement::Range(statement)) => batched_range::answer(statement, rules, control),
-        // A plan makes scan tasks of these, so only a faulty coordinator puts one into a batch.
-        Ok(Statement::Scan(_)) => Err(work::refuse(RefusalKind::Type, Words::ScanInBatch)),
-        Err(error) => Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))),
+    answer_knowing(text, rules, &[], control)
+}
+
+/// Like [`answer_generally`], with the results of the scans that the line has requested.
+///
+/// # Errors
+/// If the computation is cancelled.
+pub fn answer_knowing(
+    text: &str,
+    rules: AnswerRules,
+    known: &[KnownScan],
+    control: &Control,
+) -> Result<Answer, Cancelled> {
+    let line = Line { text, rules, source: None, known, control };
+    let outcome = if rules.answers.has_searches() {
+        ScanSource::parse(text)
+            .map(|source| Line { source: Some(&source), ..line }.answer(source.statement()))
+    } else {
+        parse_in(text, rules.answers.dialect()).map(|statement| line.answer(&statement))
     };
+    let outcome =
+        outcome.unwrap_or_else(|error| Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))));
     match outcome {
         Ok(Answer::Refused(refusal)) => {
             Ok(Answer::Refused(history::canonical_refusal(rules.answers, refusal)))
@@ -169,27 +185,89 @@ pub fn answer_generally(text: &str, rules: AnswerRules, control: &Control) -> Re
     }
 }
 
-fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) -> Result<Answer, EvalStop> {
-    let headers = expression.headers();
-    let mut builder = CodeBuilder::new(rules.answers, &headers);
-    let start = builder.add(expression, 0);
-    let code = builder.finish();
-    let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
-    let variables = Variables::new(&[], &[]);
-    if expression.is_value() {
-        let mut evaluator = Evaluator::new(&code, arithmetic, variables, Evidence::Ignored);
-        let value = evaluator.value_text(start)?;
-        let answer = Answer::Value { text: value.text, exact: value.is_exact };
-        return Ok(answer.with_notes(evaluator.coverage().notes(&headers)));
+/// A line of a batch.
+#[derive(Clone, Copy)]
+struct Line<'l> {
+    text: &'l str,
+    rules: AnswerRules,
+    /// `None` in a version that has no requests.
+    source: Option<&'l ScanSource>,
+    known: &'l [KnownScan],
+    control: &'l Control,
+}
+
+impl<'l> Line<'l> {
+    fn answer(self, statement: &Statement) -> Result<Answer, EvalStop> {
+        match statement {
+            Statement::Plain(expression) => match self.plain(expression) {
+                Err(EvalStop::Refused(first)) => {
+                    residue::retry_modulo_primes(self.text, expression, *first, self.rules, self.control)
+                }
+                other => other,
+            },
+            Statement::Range(statement) => batched_range::answer(statement.clone(), self.rules, self.control),
+            Statement::Scan(scan) if self.source.is_some() => self.search(scan),
+            // A plan makes scan tasks of these, so only a faulty coordinator puts one into a batch.
+            Statement::Scan(_) => Err(work::refuse(RefusalKind::Type, Words::ScanInBatch)),
+        }
     }
-    let evidence = Evidence::Digest(Box::new(DigestEvidence::new()));
-    let mut evaluator = Evaluator::new(&code, arithmetic, variables, evidence);
-    let truth = evaluator.truth(start)?;
-    let checksum = evaluator.evidence().checksum().ok_or_else(malformed)?;
-    let answer = match truth {
-        Truth::True => Answer::True { checksum },
-        Truth::False(equal_digits) => Answer::False { equal_digits, checksum },
-        Truth::Unknown(reason) => reason.answer(rules.digits(), checksum),
-    };
-    Ok(answer.with_notes(evaluator.coverage().notes(&headers)))
+
+    fn evaluator(self, code: &'l EvalCode, evidence: Evidence) -> Evaluator<'l> {
+        let Self { rules, known, control, .. } = self;
+        let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
+        let requests = self.source.map(|source| LineRequests::new(source, code, known, rules, control));
+        Evaluator::new(code, arithmetic, Variables::new(&[], &[]), evidence).with_requests(requests)
+    }
+
+    fn plain(self, expression: &Expression) -> Result<Answer, EvalStop> {
+        let headers = expression.headers();
+        let mut builder = CodeBuilder::new(self.rules.answers, &headers);
+        let start = builder.add(expression, 0);
+        let code = builder.finish();
+        let evidence = if expression.is_value() {
+            Evidence::Ignored
+        } else {
+            Evidence::Digest(Box::new(DigestEvidence::new()))
+        };
+        let mut evaluator = self.evaluator(&code, evidence);
+        let answer = if expression.is_value() {
+            evaluator.value_text(start).map(|value| Answer::Value { text: value.text, exact: value.is_exact })
+        } else {
+            evaluator.truth(start).and_then(|truth| {
+                let checksum = evaluator.evidence().checksum().ok_or_else(malformed)?;
+                Ok(match truth {
+                    Truth::True => Answer::True { checksum },
+                    Truth::False(equal_digits) => Answer::False { equal_digits, checksum },
+                    Truth::Unknown(reason) => reason.answer(self.rules.digits(), checksum),
+                })
+            })
+        };
+        let mut notes = evaluator.coverage().notes(&headers);
+        if let Some(requests) = evaluator.requests() {
+            requests.add_notes(&mut notes);
+        }
+        answer.map(|answer| answer.with_notes(notes)).or_else(|stop| request_instead(&mut evaluator, stop))
+    }
+
+    /// Requests a `for` or a `find`, or first a reducer in its leading `let`s.
+    fn search(self, scan: &Scan) -> Result<Answer, EvalStop> {
+        let mut builder = CodeBuilder::new(self.rules.answers, &[]);
+        let starts: Vec<_> =
+            scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
+        let code = builder.finish();
+        let mut evaluator = self.evaluator(&code, Evidence::Ignored);
+        match evaluator.constants(&starts, &[]) {
+            Ok(constants) => {
+                let request = evaluator.requests().ok_or_else(malformed)?.whole_request(&constants)?;
+                Ok(Answer::Needs(Box::new(request)))
+            }
+            Err(stop) => request_instead(&mut evaluator, stop),
+        }
+    }
+}
+
+/// Answers with a request if a scan can get further than the evaluation has.
+fn request_instead(evaluator: &mut Evaluator<'_>, stop: EvalStop) -> Result<Answer, EvalStop> {
+    let EvalStop::Refused(refusal) = &stop else { return Err(stop) };
+    evaluator.request_after(refusal)?.map(|request| Answer::Needs(Box::new(request))).ok_or(stop)
 }

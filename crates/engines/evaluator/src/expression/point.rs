@@ -1,52 +1,76 @@
 //! Evaluates a scan at single points with exact arithmetic, which defines what it means.
 
 mod history;
+mod values;
 
-use std::{borrow::Cow, ops::RangeInclusive};
+use std::borrow::Cow;
 
 use arithmetic::control::Control;
-use expression::{Goal, Reducer, Scan};
-use job::expressions::{Coverage, HeaderCoverage, RefusalKind, Uncertainty, Words};
+use expression::{Goal, Scan};
+use job::expressions::{
+    Coverage, HeaderCoverage, Message, Refusal, RefusalKind, ScanValue, Uncertainty, Words,
+};
 use rug::Integer;
-use wire::limits::WORK_UNITS_MAX;
+use wire::limits::{CARRIED_BITS_MAX, WORK_UNITS_MAX};
 
+use self::values::VariableCode;
+pub(crate) use self::values::VariableValues;
 use super::{
     code::{CodeAddress, CodeBuilder, EvalCode},
+    enclosed::PrecisionLimits,
     evaluator::Evaluator,
     evidence::Evidence,
+    fixed::FixedValue,
     history::{canonical_refusal, has_flat_costs},
-    loops::bound,
+    quick::{QuickTerm, WordFraction},
     rules::AnswerRules,
     term::Arithmetic,
     truth::Truth,
     value::StackValue,
     variables::Variables,
-    work::{EvalStop, WorkBudget, malformed, refuse, shown},
+    work::{EvalStop, WorkBudget, malformed, refuse},
 };
+
+/// The value of a running sum, or of a variable of a `with`. Only a running sum can be refused.
+pub(crate) type Carried = Result<FixedValue, Refusal>;
+
+/// What all points of a task have in common.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PointRules<'s> {
+    pub(crate) answers: AnswerRules,
+    /// The budget of each point, with the factor of work.
+    pub(crate) point_units: u64,
+    /// Values that replace the scan's constants.
+    pub(crate) captured: &'s [Option<ScanValue>],
+    pub(crate) control: &'s Control,
+}
 
 /// Threads may share it. The result at a point does not depend on which others were evaluated.
 #[derive(Debug)]
 pub(crate) struct PointEvaluator<'s> {
     scan: &'s Scan,
-    rules: AnswerRules,
-    point_units: u64,
-    control: &'s Control,
+    rules: PointRules<'s>,
     code: EvalCode,
     constants: Vec<StackValue>,
-    bounds: Vec<BoundAddresses>,
-    filters: Vec<CodeAddress>,
+    variables: Vec<VariableCode>,
+    filter: Option<CodeAddress>,
+    starts: Vec<CodeAddress>,
+    nexts: Vec<CodeAddress>,
     body: CodeAddress,
+    quick_body: Option<QuickTerm>,
     /// The events of the scan's own header.
     events: HeaderCoverage,
     initial_coverage: Coverage,
     has_gate: bool,
 }
 
-#[derive(Debug)]
-struct BoundAddresses {
-    first: CodeAddress,
-    end: CodeAddress,
-    includes_end: bool,
+/// Which conditions of the header are still to be evaluated at a point.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Untested {
+    /// A guard is neither true nor false.
+    GuardsAndFilter,
+    Filter,
+    Nothing,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,57 +88,85 @@ pub(crate) enum PointValue {
     Filtered,
     Boolean(bool),
     Term(Integer),
+    /// A term of a scan that [has fractions](Scan::has_fractions).
+    Number(FixedValue),
     /// Only for a boolean body. An unsettled filter of a term is refused.
     Unsettled(Uncertainty),
+    /// An unsettled point of a `find` or a `count` that is a hit if every probable prime is prime.
+    ProbableHit,
 }
 
 impl<'s> PointEvaluator<'s> {
-    /// Evaluates the constants of `scan`, with the budget of a whole expression. Each point gets `point_units`, which
-    /// include the factor of work.
-    pub(crate) fn new(
-        scan: &'s Scan,
-        rules: AnswerRules,
-        point_units: u64,
-        control: &'s Control,
-    ) -> Result<Self, EvalStop> {
-        let headers = scan.headers();
-        let mut builder = CodeBuilder::new(rules.answers, &headers);
-        let starts: Vec<CodeAddress> =
-            scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
-        let mut bounds = Vec::new();
-        let mut filters = Vec::new();
-        for (seen, variable) in (starts.len()..).zip(&scan.header.variables) {
-            let (first, end, includes_end) =
-                variable.values.range().filter(|_| scan.header.recurrence.is_none()).ok_or_else(malformed)?;
-            filters.extend(variable.guard.as_ref().map(|guard| builder.add(guard, seen)));
-            let first = builder.add(first, seen);
-            bounds.push(BoundAddresses { first, end: builder.add(end, seen), includes_end });
-        }
-        let seen = starts.len() + bounds.len();
-        filters.extend(scan.header.filter.as_ref().map(|filter| builder.add(filter, seen)));
-        let body = builder.add(&scan.body, seen);
-        let code = builder.finish();
+    /// Evaluates the constants of `scan`, with the budget of a whole expression.
+    pub(crate) fn new(scan: &'s Scan, rules: PointRules<'s>) -> Result<Self, EvalStop> {
+        let (mut compiled, starts) = Self::compiled(scan, rules);
+        let given = |value: &Option<ScanValue>| {
+            value.as_ref().map(|value| FixedValue::decoded(value, compiled.precision_bits()).to_stack())
+        };
+        let given: Vec<_> = rules.captured.iter().map(given).collect();
+        let mut evaluator =
+            compiled.evaluator(&[], rules.answers.budget_units(WORK_UNITS_MAX), Evidence::Ignored);
+        let constants = evaluator.constants(&starts, &given)?;
+        evaluator.cover(compiled.events.reached);
+        compiled.initial_coverage = evaluator.coverage();
+        Ok(compiled.with_constants(constants))
+    }
 
-        let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
-        let mut evaluator = Evaluator::new(&code, arithmetic, Variables::new(&[], &[]), Evidence::Ignored);
-        let constants = evaluator.constants(&starts)?;
-        let events = HeaderCoverage::of(&scan.header, &headers);
-        evaluator.cover(events.reached);
-        let initial_coverage = evaluator.coverage();
-        Ok(Self {
+    /// Returns the evaluator of another scan with the same constants.
+    pub(crate) fn for_part(&self, scan: &'s Scan) -> Self {
+        Self::compiled(scan, self.rules).0.with_constants(self.constants.clone())
+    }
+
+    /// Returns an evaluator without constants, and the addresses of their code.
+    fn compiled(scan: &'s Scan, rules: PointRules<'s>) -> (Self, Vec<CodeAddress>) {
+        let headers = scan.headers();
+        let mut builder = CodeBuilder::new(rules.answers.answers, &headers);
+        let constants: Vec<CodeAddress> =
+            scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
+        let variables = (constants.len()..).zip(&scan.header.variables);
+        let variables: Vec<_> =
+            variables.map(|(seen, variable)| VariableCode::new(variable, seen, &mut builder)).collect();
+        let sums = scan.running.as_ref().map_or(0, |running| running.sums.len());
+        let mut seen = constants.len() + variables.len() + sums;
+        let filter = scan.header.filter.as_ref().map(|filter| builder.add(filter, seen));
+        let mut starts = Vec::new();
+        let mut nexts = Vec::new();
+        if let Some(recurrence) = &scan.header.recurrence {
+            seen += recurrence.starts.len();
+            starts.extend(recurrence.starts.iter().map(|start| builder.add(start, constants.len())));
+            nexts.extend(recurrence.nexts.iter().map(|next| builder.add(next, seen)));
+        }
+        let body = builder.add(&scan.body, seen);
+        let evaluator = Self {
             scan,
             rules,
-            point_units,
-            control,
-            code,
-            constants,
-            bounds,
-            filters,
+            code: builder.finish(),
+            constants: Vec::new(),
+            variables,
+            filter,
+            starts,
+            nexts,
             body,
-            events,
-            initial_coverage,
+            quick_body: None,
+            events: HeaderCoverage::of(&scan.header, &headers),
+            initial_coverage: Coverage::default(),
             has_gate: scan.gate().is_some(),
-        })
+        };
+        (evaluator, constants)
+    }
+
+    fn with_constants(mut self, constants: Vec<StackValue>) -> Self {
+        if has_flat_costs(self.rules.answers.answers) {
+            self.quick_body = QuickTerm::new(&self.scan.body, &constants);
+            for (code, variable) in self.variables.iter_mut().zip(&self.scan.header.variables) {
+                code.prepare(variable, &constants);
+            }
+        }
+        Self { constants, ..self }
+    }
+
+    pub(super) fn set_point_units(&mut self, point_units: u64) {
+        self.rules.point_units = point_units;
     }
 
     /// Returns what the scan has met before its first point.
@@ -122,85 +174,133 @@ impl<'s> PointEvaluator<'s> {
         self.initial_coverage
     }
 
+    /// Returns the event that the body is evaluated.
+    pub(crate) fn body_coverage(&self) -> Coverage {
+        self.events.evaluated
+    }
+
+    /// Returns the precision of values that are fixed.
+    pub(crate) fn precision_bits(&self) -> u32 {
+        PrecisionLimits::for_digits(self.rules.answers.digits()).fixed_bits
+    }
+
     /// Returns the value of each constant that is an exact integer.
     pub(crate) fn integer_constants(&self) -> Vec<Option<Integer>> {
         self.constants.iter().map(|constant| constant.integer().map(Cow::into_owned)).collect()
     }
 
-    /// Returns the values of the variable that follows those in `outer`. The range may be empty.
-    pub(crate) fn next_values(&self, outer: &[i128]) -> Result<RangeInclusive<i128>, EvalStop> {
-        let addresses = self.bounds.get(outer.len()).ok_or_else(malformed)?;
-        let variable = &self.scan.header.variables[outer.len()];
-        let mut evaluator = self.evaluator(outer, self.point_units, Evidence::Ignored);
-        let first = evaluator.value(addresses.first)?;
-        let end = evaluator.value(addresses.end)?;
-        let first = bound(&first)?;
-        let last = bound(&end)? - u32::from(!addresses.includes_end);
-        if last < first {
-            return Ok(RangeInclusive::new(1, 0));
-        }
-        let word = |value: Integer| {
-            value.to_i128().ok_or_else(|| {
-                let message =
-                    Words::TooLargeVariable.of([variable.name.as_str().into(), shown(&value.into())]);
-                refuse(RefusalKind::Size, message)
-            })
-        };
-        Ok(word(first)?..=word(last)?)
+    /// Returns the variables of a `with` before the first point, and the coverage of their expressions.
+    pub(crate) fn starts(&self) -> Result<(Vec<Carried>, Coverage), EvalStop> {
+        let mut evaluator = self.evaluator(&[], self.rules.point_units, Evidence::Ignored);
+        Ok((fixed_values(&mut evaluator, &self.starts)?, evaluator.coverage()))
     }
 
-    /// A refusal has the form that workers vote on.
-    pub(crate) fn evaluate(&self, point: &[i128]) -> Result<PointResult, EvalStop> {
-        match self.evaluate_within(point, self.point_units) {
-            Err(EvalStop::Refused(_)) if self.is_free(point) => self.evaluate_within(point, u64::MAX),
+    /// Returns the term at a point, if it is a fraction of words that is quick to compute.
+    #[inline]
+    pub(crate) fn quick_term(&self, point: &[i128]) -> Option<WordFraction> {
+        self.quick_body.as_ref()?.value(point)
+    }
+
+    /// Evaluates a point. `carried` has the running sums at the point, or the variables of a `with` before it, which
+    /// change if the point passes the filter. A refusal has the form that workers vote on.
+    pub(crate) fn evaluate(
+        &self,
+        point: &[i128],
+        untested: Untested,
+        carried: &mut Vec<Carried>,
+    ) -> Result<PointResult, EvalStop> {
+        let attempt = |units, trusts_probable_primes| {
+            self.attempt(&PointAttempt { point, untested, carried, units, trusts_probable_primes })
+        };
+        let (mut result, nexts) = match attempt(self.rules.point_units, false) {
+            Err(EvalStop::Refused(_)) if self.is_free(point) => attempt(u64::MAX, false)?,
             Err(EvalStop::Refused(refusal)) => {
-                Err(EvalStop::Refused(Box::new(canonical_refusal(self.rules.answers, *refusal))))
+                return Err(EvalStop::Refused(Box::new(canonical_refusal(
+                    self.rules.answers.answers,
+                    *refusal,
+                ))));
             }
-            other => other,
+            other => other?,
+        };
+        if result.value == PointValue::Unsettled(Uncertainty::ProbablePrime)
+            && self.scan.goal != Goal::Holds
+            && self.rules.answers.answers.has_searches()
+        {
+            match attempt(self.rules.point_units, true) {
+                Ok((PointResult { value: PointValue::Boolean(true), .. }, _)) => {
+                    result.value = PointValue::ProbableHit
+                }
+                Err(cancelled @ EvalStop::Cancelled(_)) => return Err(cancelled),
+                _ => {}
+            }
         }
+        if !nexts.is_empty() {
+            *carried = nexts;
+        }
+        Ok(result)
     }
 
     fn is_free(&self, point: &[i128]) -> bool {
-        !has_flat_costs(self.rules.answers) && history::is_free(&self.scan.body, &self.code, self.body, point)
+        !has_flat_costs(self.rules.answers.answers)
+            && history::is_free(&self.scan.body, &self.code, self.body, point)
     }
 
-    fn evaluate_within(&self, point: &[i128], units: u64) -> Result<PointResult, EvalStop> {
-        let mut evaluator =
-            self.evaluator(point, units, Evidence::of_point(self.rules.answers, point, self.has_gate));
-        let value = self.value(&mut evaluator)?;
-        Ok(PointResult {
-            value,
-            checksum: evaluator.evidence().point_checksum(),
-            coverage: evaluator.coverage(),
-        })
+    /// Returns the result, and the variables of a `with` if they have changed.
+    fn attempt(&self, attempt: &PointAttempt<'_>) -> Result<(PointResult, Vec<Carried>), EvalStop> {
+        let has_gate = self.has_gate && attempt.untested != Untested::Nothing;
+        let evidence = Evidence::of_point(self.rules.answers.answers, attempt.point, has_gate);
+        let mut evaluator = self.evaluator(attempt.point, attempt.units, evidence);
+        evaluator.carry(self.constants.len() + attempt.point.len(), attempt.carried);
+        evaluator.trust_probable_primes(attempt.trusts_probable_primes);
+        let filter = self.filter(&mut evaluator, attempt)?;
+        let mut nexts = Vec::new();
+        let value = if filter.is_false() {
+            PointValue::Filtered
+        } else {
+            if !self.nexts.is_empty() {
+                filter.settled("with")?;
+                nexts = fixed_values(&mut evaluator, &self.nexts)?;
+                evaluator.carry(self.constants.len() + attempt.point.len(), &nexts);
+            }
+            self.value(&mut evaluator, filter)?
+        };
+        let checksum = evaluator.evidence().point_checksum();
+        Ok((PointResult { value, checksum, coverage: evaluator.coverage() }, nexts))
     }
 
     fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
-        let arithmetic = Arithmetic::new(self.rules, WorkBudget::new(units, self.control));
+        let arithmetic = Arithmetic::new(self.rules.answers, WorkBudget::new(units, self.rules.control));
         Evaluator::new(&self.code, arithmetic, Variables::new(&self.constants, point), evidence)
     }
 
-    fn value(&self, evaluator: &mut Evaluator<'_>) -> Result<PointValue, EvalStop> {
-        let mut filter = Truth::True;
-        for address in &self.filters {
-            filter = filter.and(evaluator.truth(*address)?);
-            if filter.is_false() {
-                return Ok(PointValue::Filtered);
+    /// Each guard has a budget of its own, and adds nothing to the checksum or the coverage.
+    fn filter(&self, evaluator: &mut Evaluator<'_>, attempt: &PointAttempt<'_>) -> Result<Truth, EvalStop> {
+        let mut truth = Truth::True;
+        if attempt.untested == Untested::GuardsAndFilter {
+            for seen in 1..attempt.point.len() {
+                truth = truth.and(self.guard(&attempt.point[..seen], attempt.trusts_probable_primes)?);
             }
         }
+        match self.filter.filter(|_| attempt.untested != Untested::Nothing) {
+            Some(filter) => Ok(truth.and(evaluator.truth(filter)?)),
+            None => Ok(truth),
+        }
+    }
+
+    fn value(&self, evaluator: &mut Evaluator<'_>, filter: Truth) -> Result<PointValue, EvalStop> {
         evaluator.cover(self.events.evaluated);
-        let reducer = match self.scan.goal {
-            Goal::Holds | Goal::Find | Goal::Count => {
-                return Ok(self.boolean(filter, evaluator.truth(self.body)?));
-            }
-            Goal::Sum => Reducer::Sum,
-            Goal::Product => Reducer::Product,
-            Goal::Min => Reducer::Min,
-            Goal::Max | Goal::Last => Reducer::Max,
-        };
-        filter.settled(reducer.name())?;
+        if !self.scan.body.is_value() {
+            return Ok(self.boolean(filter, evaluator.truth(self.body)?));
+        }
+        filter.settled(self.scan.goal.name())?;
         let term = evaluator.value(self.body)?;
-        // The parser shares only reducers whose terms are integers.
+        if self.scan.has_fractions {
+            let term = evaluator.fixed(term)?;
+            if self.scan.goal != Goal::Sum {
+                evaluator.absorb(&StackValue::Word(term.checksum_word().cast_signed()))?;
+            }
+            return Ok(PointValue::Number(term));
+        }
         let integer = term.integer().ok_or_else(malformed)?.into_owned();
         evaluator.absorb(&term)?;
         Ok(PointValue::Term(integer))
@@ -217,4 +317,35 @@ impl<'s> PointEvaluator<'s> {
             _ => PointValue::Boolean(body == Truth::True),
         }
     }
+}
+
+struct PointAttempt<'p> {
+    point: &'p [i128],
+    untested: Untested,
+    carried: &'p [Carried],
+    units: u64,
+    trusts_probable_primes: bool,
+}
+
+/// Evaluates the variables of a `with`.
+fn fixed_values(evaluator: &mut Evaluator<'_>, addresses: &[CodeAddress]) -> Result<Vec<Carried>, EvalStop> {
+    /// Covers the rounding of an encoded value to bytes.
+    const SPARE_BITS: u64 = 32;
+    let mut values = Vec::with_capacity(addresses.len());
+    let mut bits = 0;
+    for address in addresses {
+        let value = evaluator.value(*address)?;
+        let value = evaluator.fixed(value)?;
+        bits += value.bits() + SPARE_BITS;
+        values.push(Ok(value));
+    }
+    if bits > CARRIED_BITS_MAX {
+        return Err(refuse(RefusalKind::Size, Words::TooLargeState.of([Message::shown(CARRIED_BITS_MAX)])));
+    }
+    Ok(values)
+}
+
+/// Returns the refusal for a condition of the form `name` that is not settled.
+pub(crate) fn unsettled_refusal(name: &str, reason: Uncertainty) -> EvalStop {
+    Truth::Unknown(reason).settled(name).err().unwrap_or_else(malformed)
 }

@@ -5,7 +5,12 @@
 
 use expression::Slot;
 
-use super::value::StackValue;
+use job::expressions::Refusal;
+
+use super::{
+    value::StackValue,
+    work::{EvalStop, malformed},
+};
 
 #[derive(Debug)]
 pub(super) struct Variables<'s> {
@@ -13,6 +18,8 @@ pub(super) struct Variables<'s> {
     constants: &'s [StackValue],
     slots: Vec<Option<StackValue>>,
     hidden: Vec<HiddenValue>,
+    /// The running sums that have no value.
+    refused: Vec<(Slot, Refusal)>,
 }
 
 #[derive(Debug)]
@@ -25,7 +32,12 @@ impl<'s> Variables<'s> {
     /// The values of `point` take the slots after the constants.
     pub(super) fn new(constants: &'s [StackValue], point: &[i128]) -> Self {
         let point = point.iter().map(|value| Some(StackValue::Word(*value)));
-        Self { constants, slots: constants.iter().map(|_| None).chain(point).collect(), hidden: Vec::new() }
+        Self {
+            constants,
+            slots: constants.iter().map(|_| None).chain(point).collect(),
+            hidden: Vec::new(),
+            refused: Vec::new(),
+        }
     }
 
     #[inline]
@@ -46,6 +58,35 @@ impl<'s> Variables<'s> {
             self.slots.resize(index + 1, None);
         }
         self.hidden.push(HiddenValue { index, value: self.slots[index].replace(value) });
+    }
+
+    /// Gives `slot` a value that hides nothing, and that no binding ends.
+    pub(super) fn set(&mut self, slot: Slot, value: StackValue) {
+        let index = slot.0 as usize;
+        if index >= self.slots.len() {
+            self.slots.resize(index + 1, None);
+        }
+        self.slots[index] = Some(value);
+    }
+
+    pub(super) fn refuse(&mut self, slot: Slot, refusal: Refusal) {
+        self.refused.push((slot, refusal));
+    }
+
+    /// Returns why `slot` has no value.
+    #[cold]
+    pub(super) fn refusal(&self, slot: Slot) -> EvalStop {
+        let refused = self.refused.iter().find(|(refused, _)| *refused == slot);
+        refused.map_or_else(malformed, |(_, refusal)| EvalStop::Refused(Box::new(refusal.clone())))
+    }
+
+    /// Returns the first `count` slots as they were when there were so many `bindings`.
+    pub(super) fn values_at(&self, bindings: usize, count: usize) -> Vec<Option<&StackValue>> {
+        let mut values: Vec<_> = (0..).map(Slot).take(count).map(|slot| self.get(slot)).collect();
+        for hidden in self.hidden.iter().skip(bindings).rev().filter(|hidden| hidden.index < count) {
+            values[hidden.index] = hidden.value.as_ref();
+        }
+        values
     }
 
     /// Ends the latest binding, and returns its value.

@@ -2,135 +2,136 @@
 
 use arithmetic::control::{Cancelled, Control};
 use expression::Goal;
-use job::expressions::{BlockEnd, Message, Point, Refusal, RefusalKind, UnsettledPoints, Words};
-use wire::limits::BLOCK_VALUE_BITS_MAX;
 
-use super::{
-    part::ScanPart,
-    tiers::{RoutineTiers, selected},
-};
+use super::{part::ScanPart, tiers::RoutineTiers};
 use crate::{
     expression::{
-        EvalStop,
-        point::{PointEvaluator, PointValue},
+        fixed::FixedValue,
+        point::{PointEvaluator, Untested},
     },
     routine::PointRun,
 };
-
-/// A sum of fewer than 2^64 terms of this size fits a block.
-const TERM_BITS_MAX: u32 = BLOCK_VALUE_BITS_MAX - 64;
 
 #[derive(Clone, Copy)]
 pub(super) struct ChunkScanner<'s> {
     pub(super) goal: Goal,
     pub(super) evaluator: &'s PointEvaluator<'s>,
     pub(super) tiers: &'s RoutineTiers,
+    /// A column for each running sum, with its value at each point.
+    pub(super) inputs: &'s [&'s [i128]],
     pub(super) listed_max: usize,
     pub(super) control: &'s Control,
 }
 
 impl ChunkScanner<'_> {
-    /// The runs have at most 2^24 points together.
+    /// The runs have at most as many points together as the tiers take.
     pub(super) fn scan(self, runs: &[PointRun]) -> Result<ScanPart, Cancelled> {
+        let settled = self.tiers.settle(runs, self.inputs, self.listed_max, self.control)?;
         let mut part = ScanPart::default();
-        let set_aside = &self.run_routines(runs, &mut part)?;
-        self.scan_exactly(set_aside, &mut part)?;
-        if points_in(set_aside) < points_in(runs)
-            && let Some(BlockEnd::Counterexample(point) | BlockEnd::Refused(point, _)) = &part.end
-        {
-            // The routines have also counted points after the end.
-            let before = self.scan(&runs_before(runs, point))?;
-            return Ok(ScanPart {
-                end: part.end,
-                end_checksum: part.end_checksum,
-                end_coverage: part.end_coverage,
-                ..before
-            });
+        let mut hits = settled.first_hits;
+        let mut points = PointCursor::new(runs);
+        let mut carried = Vec::new();
+        for &index in &settled.set_aside {
+            self.control.check()?;
+            carried.clear();
+            carried.extend(self.inputs.iter().map(|column| Ok(FixedValue::Word(column[index as usize]))));
+            let point = points.at(index);
+            let earlier_hits = part.totals.hits;
+            part.add_point(
+                self.goal,
+                point,
+                self.evaluator.evaluate(point, Untested::Filter, &mut carried),
+                0,
+            )?;
+            if part.totals.hits > earlier_hits && earlier_hits < self.listed_max as u64 {
+                hits.push(index);
+            }
+            if part.end.is_none() {
+                continue;
+            }
+            if (settled.set_aside.len() as u64) < points_in(runs) {
+                // The routines have also counted points after the end.
+                let inputs: Vec<_> = self.inputs.iter().map(|column| &column[..index as usize]).collect();
+                let before = ChunkScanner { inputs: &inputs, ..self }.scan(&first_points(runs, index))?;
+                let ScanPart { end, end_checksum, end_coverage, .. } = part;
+                return Ok(ScanPart { end, end_checksum, end_coverage, ..before });
+            }
+            break;
         }
-        part.listed.sort_unstable();
-        part.listed.truncate(self.listed_max);
+        part.add_totals(self.goal, settled.totals);
+        hits.sort_unstable();
+        let mut points = PointCursor::new(runs);
+        part.listed = hits.into_iter().take(self.listed_max).map(|index| points.at(index).to_vec()).collect();
         Ok(part)
     }
 
-    /// Returns the points that no routine settles.
-    fn run_routines(self, runs: &[PointRun], part: &mut ScanPart) -> Result<Vec<PointRun>, Cancelled> {
-        let result = self.tiers.settle(runs, &[], self.listed_max, self.control)?;
-        part.add_totals(self.goal, result.totals);
-        part.listed.extend(selected(runs, &result.first_hits).iter().flat_map(points));
-        Ok(selected(runs, &result.set_aside))
-    }
-
-    /// Adds the points to `part`, up to the first that ends the scan.
-    pub(super) fn scan_exactly(self, runs: &[PointRun], part: &mut ScanPart) -> Result<(), Cancelled> {
+    /// Adds the points to `part` in order, up to the first that ends the scan.
+    pub(super) fn scan_exactly(
+        self,
+        runs: &[PointRun],
+        untested: Untested,
+        part: &mut ScanPart,
+    ) -> Result<(), Cancelled> {
         let listed_end = part.listed.len().saturating_add(self.listed_max);
-        for point in runs.iter().flat_map(points) {
+        let mut points = PointCursor::new(runs);
+        for index in 0..runs.iter().map(|run| run.length).sum() {
             self.control.check()?;
-            let result = match self.evaluator.evaluate(&point) {
-                Ok(result) => result,
-                Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
-                Err(EvalStop::Refused(refusal)) => {
-                    part.end = Some(BlockEnd::Refused(point, *refusal));
-                    break;
-                }
-            };
-            match result.value {
-                PointValue::Boolean(false) if self.goal == Goal::Holds => {
-                    part.end = Some(BlockEnd::Counterexample(point));
-                    part.end_checksum = result.checksum;
-                    part.end_coverage = result.coverage;
-                    break;
-                }
-                PointValue::Boolean(true) if self.goal != Goal::Holds => {
-                    part.totals.hits += 1;
-                    if part.listed.len() < listed_end {
-                        part.listed.push(point);
-                    }
-                }
-                PointValue::Boolean(_) | PointValue::Filtered => {}
-                PointValue::Unsettled(reason) => {
-                    UnsettledPoints { count: 1, first: point, reason }.append_to(&mut part.unsettled);
-                }
-                PointValue::Term(term) => {
-                    let factor = part.totals.value.as_ref().filter(|_| self.goal == Goal::Product);
-                    if term.significant_bits() + factor.map_or(0, rug::Integer::significant_bits)
-                        > TERM_BITS_MAX
-                    {
-                        part.end = Some(BlockEnd::Refused(point, too_large()));
-                        break;
-                    }
-                    part.add_term(self.goal, term);
-                }
+            let point = points.at(index);
+            part.add_point(
+                self.goal,
+                point,
+                self.evaluator.evaluate(point, untested, &mut Vec::new()),
+                listed_end,
+            )?;
+            if part.end.is_some() {
+                break;
             }
-            part.totals.checksum = part.totals.checksum.wrapping_add(result.checksum);
-            part.totals.coverage |= result.coverage;
         }
         Ok(())
     }
 }
 
-fn too_large() -> Refusal {
-    Refusal { kind: RefusalKind::Size, message: Words::TooLargeTotal.of([Message::shown(TERM_BITS_MAX)]) }
+/// Finds the points of some runs by their indices, which must ascend.
+pub(super) struct PointCursor<'r> {
+    /// They begin with the run of the last point that was found.
+    runs: &'r [PointRun],
+    /// The index of the first point of `runs`.
+    start: u32,
+    /// Empty unless it is a point of the first run.
+    point: Vec<i128>,
+}
+
+impl<'r> PointCursor<'r> {
+    pub(super) fn new(runs: &'r [PointRun]) -> Self {
+        Self { runs, start: 0, point: Vec::new() }
+    }
+
+    #[inline]
+    pub(super) fn at(&mut self, index: u32) -> &[i128] {
+        while index - self.start >= self.runs[0].length {
+            self.start += self.runs[0].length;
+            self.runs = &self.runs[1..];
+            self.point.clear();
+        }
+        let run = &self.runs[0];
+        if self.point.pop().is_none() {
+            self.point.extend_from_slice(&run.outer);
+        }
+        self.point.push(run.first + i128::from(index - self.start));
+        &self.point
+    }
 }
 
 pub(super) fn points_in(runs: &[PointRun]) -> u64 {
     runs.iter().map(|run| u64::from(run.length)).sum()
 }
 
-fn points(run: &PointRun) -> impl Iterator<Item = Point> {
-    (0..run.length).map(|offset| [run.outer.as_slice(), &[run.first + i128::from(offset)]].concat())
-}
-
-/// Returns the points before `end`, which is one of them.
-fn runs_before(runs: &[PointRun], end: &[i128]) -> Vec<PointRun> {
-    let Some((last, outer)) = end.split_last() else { return Vec::new() };
-    let mut before = Vec::new();
-    for run in runs {
-        let offset = last.checked_sub(run.first).and_then(|offset| u32::try_from(offset).ok());
-        if let Some(length) = offset.filter(|offset| run.outer == outer && *offset < run.length) {
-            before.extend((length > 0).then(|| PointRun { length, ..run.clone() }));
-            break;
-        }
-        before.push(run.clone());
-    }
-    before
+/// Returns the first `count` points.
+pub(super) fn first_points(runs: &[PointRun], mut count: u32) -> Vec<PointRun> {
+    let shortened = runs.iter().map_while(|run| {
+        let length = run.length.min(count);
+        count -= length;
+        (length > 0).then(|| PointRun { length, ..run.clone() })
+    });
+    shortened.collect()
 }

@@ -11,7 +11,7 @@ use super::{
     part::ScanPart,
     scanner::{BlockScanner, ScanTuning},
 };
-use crate::expression::{AnswerRules, EvalStop, history, range_checksum};
+use crate::expression::{AnswerRules, EvalStop, history, point::PointRules, range_checksum};
 
 /// Answers with the first value at which the body is false or refused, or else the first at which it is unsettled. An
 /// empty range is true.
@@ -38,14 +38,15 @@ pub fn answer_range<A: Accelerator>(
     if first <= last {
         let scan = Scan::of_range(task.body.variable(), first..=last, body);
         let positions = 0..=last.abs_diff(first);
-        let scanner =
-            match BlockScanner::new(&scan, positions.clone(), rules, RANGE_VALUE_WORK_UNITS_MAX, control) {
-                Ok(scanner) => scanner,
-                Err(EvalStop::Refused(refusal)) => {
-                    return Ok(RangeAnswer::Refused { value: first, refusal: *refusal });
-                }
-                Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled.into()),
-            };
+        let point_rules =
+            PointRules { answers: rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured: &[], control };
+        let scanner = match BlockScanner::new(&scan, positions.clone(), point_rules) {
+            Ok(scanner) => scanner,
+            Err(EvalStop::Refused(refusal)) => {
+                return Ok(RangeAnswer::Refused { value: first, refusal: *refusal });
+            }
+            Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled.into()),
+        };
         let mut tuning = ScanTuning::new(true);
         scanner.scan(
             &mut scanner.walk(&positions),

@@ -4,15 +4,20 @@
 mod accelerator;
 mod chunk;
 mod history;
+mod ordered;
 mod part;
+mod running;
 mod scanner;
+mod stage;
+mod terms;
 mod tiers;
 mod walk;
 mod wrapped;
 
 use std::ops::RangeInclusive;
 
-use job::expressions::{BlockEnd, Refusal, RefusalKind, ScanTask, ScannedBlock, Words};
+use expression::Scan;
+use job::expressions::{BlockEnd, CarriedValue, Refusal, RefusalKind, ScanTask, ScannedBlock, Words};
 
 pub use self::{
     accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
@@ -22,11 +27,17 @@ pub use self::{
 use arithmetic::control::{Cancelled, Control};
 
 use self::{
+    ordered::{OrderedScanner, ScanFilters, is_ordered},
     part::ScanPart,
-    scanner::{BlockScanner, ScanTuning},
+    scanner::{BlockScanner, ScanTuning, report_progress},
+    stage::{Stage, StageRules},
+    walk::PointWalk,
 };
 use crate::{
-    expression::{AnswerRules, EvalStop},
+    expression::{
+        AnswerRules, EvalStop,
+        point::{PointEvaluator, PointRules},
+    },
     routine::Routine,
 };
 
@@ -52,56 +63,67 @@ pub fn scan_task<A: Accelerator>(
     save: &mut dyn FnMut(&ScanProgress),
     control: &Control,
 ) -> Result<Vec<ScannedBlock>, A::Error> {
-    let scanner = match scanner(task, task.first..=task.last, control) {
+    let filters = task.checked_scan().map(ScanFilters::of);
+    let mut scanner = match TaskScanner::new(task, task.first..=task.last, filters.as_ref(), true, control) {
         Ok(scanner) => scanner,
         Err(stop) => return Ok(vec![refused_block(stop)?]),
     };
-    let mut tuning = ScanTuning::new(true);
+    let probable_max = probable_max(task);
     let mut progress = resumed;
     let resumed_position = task.first.saturating_add(progress.positions);
     for (index, positions) in task.blocks().enumerate() {
         if *positions.end() < resumed_position {
             continue;
         }
-        let mut walk = scanner.walk(&(resumed_position.max(*positions.start())..=*positions.end()));
-        let mut part = ScanPart::default();
+        let mut rest = BlockRest {
+            positions: resumed_position.max(*positions.start())..=*positions.end(),
+            part: ScanPart::default(),
+            evaluated_values: 0,
+            listed_max: 0,
+            later_blocks: task.blocks().skip(index + 1).collect(),
+        };
         if *positions.start() < resumed_position {
-            part = progress.blocks.pop().unwrap_or_default().into();
-            walk.evaluated_values = progress.block_points;
+            rest.part = progress.blocks.pop().unwrap_or_default().into();
+            rest.evaluated_values = progress.block_points;
+        } else {
+            rest.part.carried = task.carried_after(progress.blocks.last()).to_vec();
         }
-        tuning.later_blocks = task.blocks().skip(index + 1).collect();
         let earlier_hits = progress.blocks.iter().fold(0, |hits: u64, block| hits.saturating_add(block.hits));
-        scanner.scan(
-            &mut walk,
-            &mut part,
-            listed_max(task, earlier_hits),
-            &mut tuning,
-            accelerator,
-            &mut |walk, part| {
-                if let Some(position) = walk.position().filter(|_| walk.is_between_positions()) {
-                    progress.blocks.truncate(index);
-                    progress.blocks.push(part.to_block());
-                    progress.positions = position - task.first;
-                    progress.block_points = walk.evaluated_values;
-                    save(&progress);
-                }
-            },
-        )?;
+        rest.listed_max = listed_max(task, earlier_hits);
+        let part = scanner.scan(rest, accelerator, &mut |walk, part| {
+            if let Some(position) = walk.position().filter(|_| walk.is_between_positions()) {
+                progress.blocks.truncate(index);
+                progress.blocks.push(part.to_block(probable_max));
+                progress.positions = position - task.first;
+                progress.block_points = walk.evaluated_values;
+                report_progress(&(task.first..=task.last), position, control);
+                save(&progress);
+            }
+        })?;
         progress.blocks.truncate(index);
-        progress.blocks.push(part.to_block());
+        progress.blocks.push(part.to_block(probable_max));
         if part.end.is_some() || *positions.end() == task.last {
             break;
         }
         progress.positions = positions.end() - task.first + 1;
         progress.block_points = 0;
-        scanner.report_progress(positions.end() + 1);
+        report_progress(&(task.first..=task.last), positions.end() + 1, control);
         save(&progress);
     }
     control.set_permille(1000);
     Ok(progress.blocks)
 }
 
-/// Computes one block of a task on the CPU. `earlier_hits` is the number of hits in the blocks before it.
+/// What a block takes from the blocks of its task before it.
+#[derive(Debug, Clone, Copy)]
+pub struct BlockStart<'b> {
+    pub earlier_hits: u64,
+    /// See [`ScanTask::carried_after`].
+    pub carried: &'b [CarriedValue],
+}
+
+/// Computes one block of a task on the CPU. `earlier_hits` is the number of hits in the blocks before it. If the scan
+/// carries values, the block must be the first.
 ///
 /// # Errors
 /// Returns [`Cancelled`] if the task is cancelled.
@@ -111,7 +133,20 @@ pub fn scan_block(
     earlier_hits: u64,
     control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
-    block_on_cpu(task, positions, earlier_hits, ScanTuning::new(true), control)
+    scan_block_from(task, positions, BlockStart { earlier_hits, carried: task.carried_after(None) }, control)
+}
+
+/// Like [`scan_block`], for any block.
+///
+/// # Errors
+/// Returns [`Cancelled`] if the task is cancelled.
+pub fn scan_block_from(
+    task: &ScanTask,
+    positions: RangeInclusive<u128>,
+    start: BlockStart<'_>,
+    control: &Control,
+) -> Result<ScannedBlock, Cancelled> {
+    block_on_cpu(task, positions, start, true, control)
 }
 
 /// Like [`scan_block`], with exact arithmetic alone. Every other way must give the same.
@@ -124,14 +159,25 @@ pub fn scan_block_exactly(
     earlier_hits: u64,
     control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
-    block_on_cpu(task, positions, earlier_hits, ScanTuning::new(false), control)
+    block_on_cpu(
+        task,
+        positions,
+        BlockStart { earlier_hits, carried: task.carried_after(None) },
+        false,
+        control,
+    )
 }
 
 /// Returns the routines for the first points at `positions`: the one that is tried first, and a wider one if that differs.
 #[must_use]
 pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine> {
     let control = Control::default();
-    let Ok(scanner) = scanner(task, positions.clone(), &control) else { return Vec::new() };
+    let filters = task.checked_scan().map(ScanFilters::of);
+    let Ok(TaskScanner::Pointwise { scanner, .. }) =
+        TaskScanner::new(task, positions.clone(), filters.as_ref(), true, &control)
+    else {
+        return Vec::new();
+    };
     let mut walk = scanner.walk(&positions);
     let Ok(Some(row)) = walk.row() else { return Vec::new() };
     scanner.tiers(&scanner.sides_with(row, &[])).routines
@@ -140,42 +186,100 @@ pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine
 fn block_on_cpu(
     task: &ScanTask,
     positions: RangeInclusive<u128>,
-    earlier_hits: u64,
-    mut tuning: ScanTuning,
+    start: BlockStart<'_>,
+    uses_routines: bool,
     control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
-    let scanner = match scanner(task, positions.clone(), control) {
-        Ok(scanner) => scanner,
-        Err(stop) => return refused_block(stop),
+    let filters = task.checked_scan().map(ScanFilters::of);
+    let mut scanner =
+        match TaskScanner::new(task, positions.clone(), filters.as_ref(), uses_routines, control) {
+            Ok(scanner) => scanner,
+            Err(stop) => return refused_block(stop),
+        };
+    let rest = BlockRest {
+        positions,
+        part: ScanPart { carried: start.carried.to_vec(), ..ScanPart::default() },
+        evaluated_values: 0,
+        listed_max: listed_max(task, start.earlier_hits),
+        later_blocks: Vec::new(),
     };
-    let mut part = ScanPart::default();
-    let listed_max = listed_max(task, earlier_hits);
-    scanner.scan(
-        &mut scanner.walk(&positions),
-        &mut part,
-        listed_max,
-        &mut tuning,
-        &CpuOnly,
-        &mut |_, _| {},
-    )?;
-    Ok(part.to_block())
+    Ok(scanner.scan(rest, &CpuOnly, &mut |_, _| {})?.to_block(probable_max(task)))
 }
 
-/// Refuses a task that no plan has, and one whose constants are refused.
-fn scanner<'s>(
-    task: &'s ScanTask,
+/// The scanner of a task, with what it has learned about its speed.
+enum TaskScanner<'s> {
+    Pointwise { scanner: Box<BlockScanner<'s>>, tuning: Box<ScanTuning> },
+    Ordered { scanner: Box<OrderedScanner<'s>>, chunk_points: u32 },
+}
+
+/// The positions of a block that are left, and the result of those before them.
+struct BlockRest {
     positions: RangeInclusive<u128>,
-    control: &'s Control,
-) -> Result<BlockScanner<'s>, EvalStop> {
-    control.check()?;
-    let Some(scan) = task.checked_scan().filter(|_| !positions.is_empty()) else {
-        return Err(EvalStop::Refused(Box::new(Refusal {
-            kind: RefusalKind::Syntax,
-            message: Words::Malformed.into(),
-        })));
-    };
-    let rules = AnswerRules { agree_digits: task.agree_digits, answers: task.answers, work: task.work };
-    BlockScanner::new(scan, positions, rules, task.point_units(scan), control)
+    part: ScanPart,
+    /// See [`ScanProgress::block_points`].
+    evaluated_values: u64,
+    listed_max: usize,
+    later_blocks: Vec<RangeInclusive<u128>>,
+}
+
+impl<'s> TaskScanner<'s> {
+    /// Refuses a task that no plan has, and one whose constants are refused.
+    fn new(
+        task: &'s ScanTask,
+        positions: RangeInclusive<u128>,
+        filters: Option<&'s ScanFilters>,
+        uses_routines: bool,
+        control: &'s Control,
+    ) -> Result<Self, EvalStop> {
+        control.check()?;
+        let Some((scan, filters)) = task.checked_scan().zip(filters).filter(|_| !positions.is_empty()) else {
+            return Err(EvalStop::Refused(Box::new(Refusal {
+                kind: RefusalKind::Syntax,
+                message: Words::Malformed.into(),
+            })));
+        };
+        let rules = point_rules(task, scan, control);
+        if !is_ordered(scan) {
+            let scanner = Box::new(BlockScanner::new(scan, positions, rules)?);
+            return Ok(Self::Pointwise { scanner, tuning: Box::new(ScanTuning::new(uses_routines)) });
+        }
+        let stage_rules = StageRules { uses_routines, point_units: rules.point_units, control };
+        let stage = Stage::new(scan, PointEvaluator::new(scan, rules)?, stage_rules);
+        Ok(Self::Ordered { scanner: Box::new(OrderedScanner::new(task, stage, filters)), chunk_points: 0 })
+    }
+
+    fn scan<A: Accelerator>(
+        &mut self,
+        rest: BlockRest,
+        accelerator: &A,
+        after_batch: &mut dyn FnMut(&PointWalk<'_>, &ScanPart),
+    ) -> Result<ScanPart, A::Error> {
+        let BlockRest { positions, mut part, evaluated_values, listed_max, later_blocks } = rest;
+        match self {
+            Self::Pointwise { scanner, tuning } => {
+                let mut walk = scanner.walk(&positions);
+                walk.evaluated_values = evaluated_values;
+                tuning.later_blocks = later_blocks;
+                scanner.scan(&mut walk, &mut part, listed_max, tuning, accelerator, after_batch)?;
+            }
+            Self::Ordered { scanner, chunk_points } => {
+                accelerator.allow_cpu()?;
+                let mut walk = scanner.walk(&positions);
+                walk.evaluated_values = evaluated_values;
+                scanner.scan(&mut walk, &mut part, listed_max, chunk_points, after_batch)?;
+            }
+        }
+        Ok(part)
+    }
+}
+
+fn point_rules<'s>(task: &'s ScanTask, scan: &Scan, control: &'s Control) -> PointRules<'s> {
+    PointRules {
+        answers: AnswerRules { agree_digits: task.agree_digits, answers: task.answers, work: task.work },
+        point_units: task.point_units(scan),
+        captured: task.requested.as_ref().map_or(&[], |part| &part.request.request().captured),
+        control,
+    }
 }
 
 fn refused_block(stop: EvalStop) -> Result<ScannedBlock, Cancelled> {
@@ -190,4 +294,9 @@ fn refused_block(stop: EvalStop) -> Result<ScannedBlock, Cancelled> {
 fn listed_max(task: &ScanTask, earlier_hits: u64) -> usize {
     let listed_max = task.scan().map_or(0, |scan| task.listed_max(scan.goal, earlier_hits));
     usize::try_from(listed_max).unwrap_or(usize::MAX)
+}
+
+fn probable_max(task: &ScanTask) -> usize {
+    let probable_max = task.scan().map_or(0, |scan| task.probable_listed_max(scan.goal));
+    usize::try_from(probable_max).unwrap_or(usize::MAX)
 }

@@ -20,12 +20,16 @@ use super::{
     accelerator::{Accelerator, BatchShape, PointRunReport},
     chunk::{ChunkScanner, points_in},
     part::ScanPart,
+    stage::rounded_outwards,
     tiers::RoutineTiers,
     walk::{PointRow, PointWalk},
     wrapped::WrappedRows,
 };
 use crate::{
-    expression::{AnswerRules, EvalStop, point::PointEvaluator},
+    expression::{
+        EvalStop,
+        point::{PointEvaluator, PointRules, Untested},
+    },
     routine::{ChecksumKind, IntegerBounds, PointRun, RoutineSource},
 };
 
@@ -44,6 +48,9 @@ const CHUNK_RUNS_MAX: usize = 1 << 10;
 const BATCH_TIME: Duration = Duration::from_millis(100);
 /// An accelerator gets the wide routine once it defers more than one in this many runs.
 const DEFERRED_SHARE_MAX: usize = 8;
+
+/// The points below a guard that is not settled are evaluated so many at a time.
+const DOUBTFUL_BATCH: BatchShape = BatchShape { run_length: 1 << 10, runs: 1 << 10, points: 1 << 10 };
 
 /// Scans the blocks of one task.
 pub(super) struct BlockScanner<'s> {
@@ -138,11 +145,10 @@ impl<'s> BlockScanner<'s> {
     pub(super) fn new(
         scan: &'s Scan,
         positions: RangeInclusive<u128>,
-        rules: AnswerRules,
-        point_units: u64,
-        control: &'s Control,
+        point_rules: PointRules<'s>,
     ) -> Result<Self, EvalStop> {
-        let evaluator = PointEvaluator::new(scan, rules, point_units, control)?;
+        let evaluator = PointEvaluator::new(scan, point_rules)?;
+        let PointRules { answers: rules, point_units, control, .. } = point_rules;
         let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
         let headers = if rules.answers.has_coverage() { scan.headers() } else { Vec::new() };
         let uses_gate = rules.answers.has_searches();
@@ -169,6 +175,13 @@ impl<'s> BlockScanner<'s> {
                 part.end = walk.end.take();
                 break;
             };
+            if row.is_doubtful {
+                accelerator.allow_cpu()?;
+                let runs = walk.take(DOUBTFUL_BATCH, &[])?;
+                let chunks = self.chunk_scanner(tuning, listed_max.saturating_sub(part.listed.len()));
+                chunks.scan_exactly(&runs, Untested::GuardsAndFilter, part)?;
+                continue;
+            }
             self.prepare(row, tuning);
             tuning.offer_rows(self.scan, accelerator);
             let shape = match tuning.tiers.routines.get(tuning.accelerated) {
@@ -186,17 +199,11 @@ impl<'s> BlockScanner<'s> {
             if part.end.is_none()
                 && let Some(position) = walk.position()
             {
-                self.report_progress(position);
+                report_progress(&self.positions, position, self.control);
                 after_batch(walk, part);
             }
         }
         Ok(())
-    }
-
-    pub(super) fn report_progress(&self, position: u128) {
-        let done = Integer::from(position - self.positions.start());
-        let all = Integer::from(self.positions.end() - self.positions.start()) + 1_u32;
-        self.control.set_permille((done * 1000_u32 / all).to_u16().unwrap_or(1000));
     }
 
     /// Estimates the points of the task, as if every row were as long as the longest.
@@ -259,6 +266,7 @@ impl<'s> BlockScanner<'s> {
             goal: self.scan.goal,
             evaluator: &self.evaluator,
             tiers: &tuning.tiers,
+            inputs: &[],
             listed_max,
             control: self.control,
         }
@@ -279,7 +287,7 @@ impl<'s> BlockScanner<'s> {
         let taken = points_in(&runs);
         if self.scan.goal == Goal::Product {
             // Where a product grows too large depends on all earlier terms.
-            self.chunk_scanner(tuning, 0).scan_exactly(&runs, part)?;
+            self.chunk_scanner(tuning, 0).scan_exactly(&runs, Untested::Filter, part)?;
         } else {
             let split_min = tuning.tiers.sieved_points().map_or(SPLIT_POINTS_MIN, |points| *points.start());
             let unsplit = tuning.chunk_points.min(split_min);
@@ -442,6 +450,13 @@ impl<'s> BlockScanner<'s> {
     }
 }
 
+/// Reports that a task of `positions` has reached `position`.
+pub(super) fn report_progress(positions: &RangeInclusive<u128>, position: u128, control: &Control) {
+    let done = Integer::from(position - positions.start());
+    let all = Integer::from(positions.end() - positions.start()) + 1_u32;
+    control.set_permille((done * 1000_u32 / all).to_u16().unwrap_or(1000));
+}
+
 fn report_on_cpu(chunks: ChunkScanner<'_>, rows: &[PointRun]) -> Result<PointRunReport, Cancelled> {
     let part = chunks.scan(rows)?;
     let is_settled = part.end.is_none() && part.unsettled.is_none();
@@ -449,7 +464,7 @@ fn report_on_cpu(chunks: ChunkScanner<'_>, rows: &[PointRun]) -> Result<PointRun
 }
 
 /// Regroups the points into chunks of `chunk_points`.
-fn in_chunks(runs: Vec<PointRun>, chunk_points: u64) -> Vec<Vec<PointRun>> {
+pub(super) fn in_chunks(runs: Vec<PointRun>, chunk_points: u64) -> Vec<Vec<PointRun>> {
     let chunk_points = u32::try_from(chunk_points).unwrap_or(CHUNK_POINTS_MAX).max(1);
     let mut chunks = Vec::new();
     let mut chunk = Vec::new();
@@ -469,11 +484,4 @@ fn in_chunks(runs: Vec<PointRun>, chunk_points: u64) -> Vec<Vec<PointRun>> {
     }
     chunks.push(chunk);
     chunks
-}
-
-/// Widens a range to powers of two, so that many tasks share a routine. A positive range stays positive.
-fn rounded_outwards(first: i128, last: i128) -> RangeInclusive<i128> {
-    let all_ones = |value: i128| if value > 0 { i128::MAX >> (value.leading_zeros() - 1) } else { 0 };
-    let first = if first < 0 { !all_ones(!first) } else { first.min(1) };
-    first..=all_ones(last)
 }

@@ -52,7 +52,6 @@ impl RoutineTiers {
 
     /// Like [`RoutineTiers::settle`] for a sum or a count, and gives the term of each point. That is 0 if the point is
     /// filtered or set aside.
-    #[allow(dead_code, reason = "running sums use it")]
     pub(super) fn terms(
         &self,
         runs: &[PointRun],
@@ -113,7 +112,7 @@ fn point_count(runs: &[PointRun]) -> u32 {
 }
 
 /// Returns the points with these ascending indices.
-pub(super) fn selected(runs: &[PointRun], indices: &[u32]) -> Vec<PointRun> {
+fn selected(runs: &[PointRun], indices: &[u32]) -> Vec<PointRun> {
     let mut selected = Vec::new();
     let mut indices = indices.iter().peekable();
     let mut start = 0;

@@ -1,4 +1,7 @@
 //! Enumerates the points at a range of positions, in the order of the statement.
+//!
+//! The walk leaves out the points below a guard that is false, and those of a hull that lie outside the range of their
+//! variable.
 
 use std::ops::RangeInclusive;
 
@@ -9,16 +12,21 @@ use wire::limits::TASK_SCAN_VALUES_MAX;
 
 use super::accelerator::BatchShape;
 use crate::{
-    expression::{EvalStop, point::PointEvaluator},
+    expression::{
+        EvalStop,
+        point::{PointEvaluator, Untested, VariableValues},
+    },
     routine::PointRun,
 };
 
 /// The remaining values of the last variable, for one value of each other variable.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct PointRow {
     outer: Vec<i128>,
     first: i128,
     last: i128,
+    /// Whether a guard above the row is unsettled or refused, so that only exact arithmetic may evaluate its points.
+    pub(super) is_doubtful: bool,
 }
 
 impl PointRow {
@@ -27,9 +35,22 @@ impl PointRow {
         self.outer.iter().map(|value| *value..=*value).chain([self.first..=self.last])
     }
 
-    fn is_within(&self, sides: &[RangeInclusive<i128>]) -> bool {
-        self.sides().zip(sides).all(|(own, side)| side.contains(own.start()) && side.contains(own.end()))
+    pub(super) fn untested(&self) -> Untested {
+        if self.is_doubtful { Untested::GuardsAndFilter } else { Untested::Filter }
     }
+
+    /// Every row lies within no sides.
+    fn is_within(&self, sides: &[RangeInclusive<i128>]) -> bool {
+        self.outer.iter().zip(sides).all(|(value, side)| side.contains(value))
+            && sides.last().is_none_or(|side| *side.start() <= self.first && self.last <= *side.end())
+    }
+}
+
+/// A variable outside the box.
+struct OpenVariable {
+    later_values: VariableValues,
+    /// Whether its guard or an earlier one is doubtful.
+    is_doubtful: bool,
 }
 
 pub(super) struct PointWalk<'s> {
@@ -39,11 +60,14 @@ pub(super) struct PointWalk<'s> {
     /// The first position that has points left.
     position: Option<u128>,
     last_position: u128,
-    row: Option<PointRow>,
-    /// Within a position, the values of the variables that are fixed for the current or next row.
-    outer: Option<Vec<i128>>,
-    /// The last values of those of them that lie outside the box.
-    lasts: Vec<i128>,
+    /// Within a position, its `outer` has the values of the variables that are fixed for the current or next row.
+    row: PointRow,
+    has_row: bool,
+    is_within_position: bool,
+    /// Whether a guard of the current position is doubtful.
+    is_position_doubtful: bool,
+    /// The variables of `row.outer` that lie outside the box, and then the last variable if its values are listed.
+    open: Vec<OpenVariable>,
     /// Whether the last batch ended within a position.
     has_paused_within_position: bool,
     /// The total length of the ranges that have been evaluated in this block.
@@ -65,16 +89,24 @@ impl<'s> PointWalk<'s> {
             control,
             position: (!positions.is_empty()).then_some(*positions.start()),
             last_position: *positions.end(),
-            row: None,
-            outer: None,
-            lasts: Vec::new(),
+            row: PointRow::default(),
+            has_row: false,
+            is_within_position: false,
+            is_position_doubtful: false,
+            open: Vec::new(),
             has_paused_within_position: false,
             evaluated_values: 0,
             end: None,
         }
     }
 
+    /// Returns whether each position is a point.
     pub(super) fn is_box(&self) -> bool {
+        self.scan.is_plain_box()
+    }
+
+    /// Returns whether a position has at most one point.
+    fn has_all_sides(&self) -> bool {
         self.scan.box_sides.len() == self.scan.header.variables.len()
     }
 
@@ -89,104 +121,169 @@ impl<'s> PointWalk<'s> {
 
     /// Returns whether a new walk from [`PointWalk::position`] would go on in the same way.
     pub(super) fn is_between_positions(&self) -> bool {
-        self.outer.is_none()
+        !self.is_within_position
     }
 
     /// Returns the row of the next point, or `None` at the end.
+    #[inline]
     pub(super) fn row(&mut self) -> Result<Option<&PointRow>, Cancelled> {
-        while self.row.is_none()
+        while !self.has_row
             && self.end.is_none()
             && let Some(position) = self.position
         {
             self.control.check()?;
-            if self.is_box() {
-                self.row = self.box_row(position);
-            } else {
-                self.descend(position)?;
-            }
+            if self.is_within_position { self.descend()? } else { self.enter(position)? }
         }
-        Ok(self.row.as_ref())
+        Ok(self.has_row.then_some(&self.row))
     }
 
-    fn box_row(&self, position: u128) -> Option<PointRow> {
-        let mut outer = self.scan.point_at(position);
-        let first = outer.pop()?;
-        let last = first
-            .saturating_add_unsigned(self.last_position - position)
-            .min(*self.scan.box_sides.last()?.end());
-        Some(PointRow { outer, first, last })
-    }
-
-    /// Evaluates the range of the next variable.
-    fn descend(&mut self, position: u128) -> Result<(), Cancelled> {
-        let outer = self.outer.get_or_insert_with(|| self.scan.point_at(position));
-        let values = match self.evaluator.next_values(outer) {
-            Ok(values) => values,
-            Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
-            Err(EvalStop::Refused(refusal)) => {
-                self.end = Some(BlockEnd::Refused(outer.clone(), *refusal));
+    /// Enters `position`, or moves on to a later one if the header does not reach it.
+    fn enter(&mut self, position: u128) -> Result<(), Cancelled> {
+        let sides = &self.scan.box_sides;
+        self.row.outer = self.scan.point_at(position);
+        self.is_position_doubtful = false;
+        let mut last = sides.last().map_or(0, |side| *side.end());
+        for index in self.scan.plain_sides()..sides.len() {
+            let guard = self.evaluator.settled_guard(&self.row.outer[..index])?;
+            self.is_position_doubtful |= guard.is_none();
+            let mut values = sides[index].clone();
+            if guard != Some(false) && index + self.scan.hulls >= sides.len() {
+                let Some(VariableValues::Range(range)) = self.values(index)? else {
+                    self.end.get_or_insert_with(malformed_hull);
+                    return Ok(());
+                };
+                values = *range.start().max(values.start())..=*range.end().min(values.end());
+            }
+            let value = self.row.outer[index];
+            if guard == Some(false) || !values.contains(&value) {
+                let is_ahead = guard != Some(false) && !values.is_empty() && value < *values.start();
+                self.pass_over(index, if is_ahead { *values.start() - 1 } else { *sides[index].end() });
                 return Ok(());
             }
-        };
-        if values.is_empty() {
-            self.advance_outer();
-            return Ok(());
+            last = *values.end();
         }
-        let (first, last) = values.into_inner();
-        let length = u64::try_from(last.abs_diff(first)).unwrap_or(u64::MAX).saturating_add(1);
-        self.evaluated_values = self.evaluated_values.saturating_add(length);
-        if self.evaluated_values > TASK_SCAN_VALUES_MAX {
-            let message = Words::TooManyPoints.of([Message::shown(TASK_SCAN_VALUES_MAX)]);
-            self.end = Some(BlockEnd::Refused(outer.clone(), Refusal { kind: RefusalKind::Size, message }));
-        } else if outer.len() + 1 == self.scan.header.variables.len() {
-            self.row = Some(PointRow { outer: outer.clone(), first, last });
-        } else {
-            outer.push(first);
-            self.lasts.push(last);
+        if !self.has_all_sides() {
+            self.is_within_position = true;
+        } else if let Some(first) = self.row.outer.pop() {
+            let last = first.saturating_add_unsigned(self.last_position - position).min(last);
+            self.begin_row(first..=last, self.is_position_doubtful);
         }
         Ok(())
     }
 
-    /// Steps the innermost fixed variable that has a value left, or else the position.
-    fn advance_outer(&mut self) {
-        while let Some(outer) = &mut self.outer
-            && let Some(last) = self.lasts.last()
-            && let Some(value) = outer.pop()
-        {
-            if value < *last {
-                outer.push(value + 1);
-                return;
-            }
-            self.lasts.pop();
+    /// Moves past all positions that have the current values before side `index`, and at most `value` on it.
+    fn pass_over(&mut self, index: usize, value: i128) {
+        let mut skipped = value.abs_diff(self.row.outer[index]);
+        for (side, value) in self.scan.box_sides.iter().zip(&self.row.outer).skip(index + 1) {
+            skipped = skipped * (side.end().abs_diff(*side.start()) + 1) + side.end().abs_diff(*value);
         }
-        self.outer = None;
+        self.advance_position(skipped + 1);
+    }
+
+    /// Returns the values of variable `index`, or `None` if they are refused, which ends the walk.
+    #[inline]
+    fn values(&mut self, index: usize) -> Result<Option<VariableValues>, Cancelled> {
+        let outer = &self.row.outer[..index];
+        match self.evaluator.next_values(outer) {
+            Ok(values) => Ok(Some(values)),
+            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+            Err(EvalStop::Refused(refusal)) => {
+                self.end = Some(BlockEnd::Refused(outer.to_vec(), *refusal));
+                Ok(None)
+            }
+        }
+    }
+
+    #[inline]
+    fn begin_row(&mut self, values: RangeInclusive<i128>, is_doubtful: bool) {
+        (self.row.first, self.row.last) = values.into_inner();
+        self.row.is_doubtful = is_doubtful;
+        self.has_row = true;
+    }
+
+    /// Evaluates the guard and the values of the next variable.
+    #[inline]
+    fn descend(&mut self) -> Result<(), Cancelled> {
+        let index = self.row.outer.len();
+        let guard = self.evaluator.settled_guard(&self.row.outer)?;
+        if guard == Some(false) {
+            self.advance_outer();
+            return Ok(());
+        }
+        let is_doubtful =
+            guard.is_none() || self.open.last().map_or(self.is_position_doubtful, |open| open.is_doubtful);
+        let Some(values) = self.values(index)? else { return Ok(()) };
+        self.evaluated_values = self.evaluated_values.saturating_add(values.remaining());
+        if self.evaluated_values > TASK_SCAN_VALUES_MAX {
+            let message = Words::TooManyPoints.of([Message::shown(TASK_SCAN_VALUES_MAX)]);
+            self.end =
+                Some(BlockEnd::Refused(self.row.outer.clone(), Refusal { kind: RefusalKind::Size, message }));
+            return Ok(());
+        }
+        match values {
+            VariableValues::Range(values)
+                if index + 1 == self.scan.header.variables.len() && !values.is_empty() =>
+            {
+                self.begin_row(values, is_doubtful);
+            }
+            later_values => {
+                self.open.push(OpenVariable { later_values, is_doubtful });
+                self.advance_outer();
+            }
+        }
+        Ok(())
+    }
+
+    /// Steps the innermost open variable that has a value left, or else the position.
+    #[inline]
+    fn advance_outer(&mut self) {
+        while let Some(index) = self.open.len().checked_sub(1) {
+            let open = &mut self.open[index];
+            let is_doubtful = open.is_doubtful;
+            self.row.outer.truncate(self.scan.box_sides.len() + index);
+            let Some(value) = open.later_values.next() else {
+                self.open.pop();
+                continue;
+            };
+            if self.row.outer.len() + 1 == self.scan.header.variables.len() {
+                self.begin_row(value..=value, is_doubtful);
+            } else {
+                self.row.outer.push(value);
+            }
+            return;
+        }
+        self.is_within_position = false;
         self.advance_position(1);
     }
 
-    fn advance_position(&mut self, positions: u32) {
-        let next = self.position.and_then(|position| position.checked_add(positions.into()));
+    fn advance_position(&mut self, positions: u128) {
+        let next = self.position.and_then(|position| position.checked_add(positions));
         self.position = next.filter(|next| *next <= self.last_position);
     }
 
-    /// Takes the next points, as far as their rows lie within `sides`.
+    /// Takes the next points, as far as their rows lie within `sides` and are as doubtful as the first.
     pub(super) fn take(
         &mut self,
         shape: BatchShape,
         sides: &[RangeInclusive<i128>],
     ) -> Result<Vec<PointRun>, Cancelled> {
         let continues_position = std::mem::take(&mut self.has_paused_within_position);
+        let is_doubtful = self.row()?.is_some_and(|row| row.is_doubtful);
         let mut runs = Vec::new();
         let mut room = shape.points.max(1);
         while room > 0 && runs.len() < shape.runs.max(1) {
-            let Some(row) = self.row()?.filter(|row| row.is_within(sides)) else { break };
+            let Some(row) = self.row()?.filter(|row| row.is_doubtful == is_doubtful && row.is_within(sides))
+            else {
+                break;
+            };
             let left = u64::try_from(row.last.abs_diff(row.first)).unwrap_or(u64::MAX).saturating_add(1);
             let length = u32::try_from(left.min(room)).unwrap_or(u32::MAX).min(shape.run_length.max(1));
             runs.push(PointRun { outer: row.outer.clone(), first: row.first, length });
             room -= u64::from(length);
-            self.skip(length);
+            self.skip(length, u64::from(length) == left);
             // A checkpoint can only be written between positions.
             let is_half_full = room < shape.points / 2 || runs.len() > shape.runs / 2;
-            let may_pause = !self.is_box() && self.is_between_positions();
+            let may_pause = !self.has_all_sides() && self.is_between_positions();
             if may_pause && (is_half_full || continues_position) {
                 break;
             }
@@ -195,15 +292,19 @@ impl<'s> PointWalk<'s> {
         Ok(runs)
     }
 
-    fn skip(&mut self, points: u32) {
-        self.row = self.row.take().and_then(|row| {
-            let first = row.first.checked_add(points.into()).filter(|first| *first <= row.last)?;
-            Some(PointRow { first, ..row })
-        });
-        if self.is_box() {
-            self.advance_position(points);
-        } else if self.row.is_none() {
+    #[inline]
+    fn skip(&mut self, points: u32, ends_row: bool) {
+        self.has_row = !ends_row;
+        self.row.first = self.row.first.saturating_add(points.into());
+        if self.has_all_sides() {
+            self.advance_position(points.into());
+        } else if ends_row {
             self.advance_outer();
         }
     }
+}
+
+/// Only a false request gives a hull to a variable whose values are listed.
+fn malformed_hull() -> BlockEnd {
+    BlockEnd::Refused(Vec::new(), Refusal { kind: RefusalKind::Syntax, message: Words::Malformed.into() })
 }

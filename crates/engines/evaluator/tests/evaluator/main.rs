@@ -11,6 +11,8 @@ mod expression_residues;
 mod expression_searches;
 mod lanes;
 mod random_statements;
+mod requests;
 mod scans;
+mod shared_lines;
 mod sieves;
 mod words;

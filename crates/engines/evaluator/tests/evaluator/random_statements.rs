@@ -1,6 +1,10 @@
 //! Generates seeded statements about integers, whose values lie at the edges of every width.
 
-use job::{answers::Version, expressions::ScanTask};
+use expression::{ScanSource, sharing_of};
+use job::{
+    answers::Version,
+    expressions::{RequestedPart, ScanPass, ScanRequest, ScanSummary, ScanTask},
+};
 
 /// The powers of two at which a width, or the domain of a function, ends.
 const EDGE_BITS: [u32; 10] = [16, 21, 31, 32, 42, 62, 63, 64, 126, 127];
@@ -17,9 +21,32 @@ pub(crate) fn whole_task(statement: &str) -> ScanTask {
         answers: Version::NEWEST,
         requested: None,
     };
+    if task.scan().is_none() {
+        task.requested = requested(statement);
+    }
     let positions = task.scan().and_then(expression::Scan::positions);
     task.last = positions.unwrap_or_else(|| panic!("no scan: {statement}")) - 1;
     task
+}
+
+/// Requests a statement that is not cut from its text, with the sides that can be folded.
+fn requested(statement: &str) -> Option<RequestedPart> {
+    let sides = sharing_of(statement).ok()?.scans.pop()?.scan.box_sides;
+    let source = ScanSource::parse(statement).ok()?;
+    let header = source.whole_reducer().map(|site| site.number.try_into().unwrap());
+    let captured = vec![None; source.constants().len()];
+    let scan = ScanRequest::scan_without_sides(&source, header, &captured)?;
+    let request = ScanRequest {
+        header,
+        captured,
+        sides: sides.into_iter().map(std::ops::RangeInclusive::into_inner).collect(),
+        hulls: 0,
+        is_open: false,
+        lead_in: 0,
+        position_units: 1,
+        summary: ScanSummary::of(&scan),
+    };
+    Some(RequestedPart { request: request.into(), pass: ScanPass::Points(Vec::new()) })
 }
 
 /// Returns a task of about `points` points, which a GPU can run if its statement is not too long.

@@ -218,7 +218,7 @@ fn routines_settle_the_points_of_common_searches() {
         "gcd(n, 6) > 0 and sigma(n) > n",
         "iterate(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)) < n",
         "exists(p in 2..=n: is_prime(p) and is_prime(2*n - p))",
-        "sum(k in 1..=n: k^3) == sum(k in 1..=n: k)^2",
+        "sum(k in -n..=n: k^2) == 2 * sum(k in -n..0: k^2)",
         "(n + 1)^9 > n^9 * 1e3 - 10^60",
     ] {
         let code = LaneCode::new(&first_routine(&format!("for n in 2..=10^6: {body}")));

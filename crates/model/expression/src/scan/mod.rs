@@ -30,6 +30,7 @@ use crate::{
     Comparison, Dialect, Expression, Header, LogicFormula, Number, PostfixStep, RangeVariable, Reducer,
     Values,
     folding::{ConstantBounds, Folded},
+    parts::with_inner,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -264,6 +265,12 @@ impl Scan {
     /// Returns the constants, the bounds, the filter and the body.
     pub(crate) fn parts(&self) -> Vec<&Expression> {
         self.constants.iter().chain(self.header.parts()).chain([&self.body]).collect()
+    }
+
+    /// Returns all expressions in the scan, at any depth, but not the terms of its running sums.
+    #[must_use]
+    pub fn expressions(&self) -> Vec<&Expression> {
+        with_inner(self.parts())
     }
 
     /// Returns the number of positions, which is at least 1, or `None` if it is 2^128 or more.

@@ -231,6 +231,15 @@ impl Scan {
         self.running.as_ref().map_or(self.header.variables.len(), |running| running.variable.max(1))
     }
 
+    /// Returns whether the values of a variable are the same for all values of the variables before it.
+    #[must_use]
+    pub fn has_constant_values(&self, variable: usize) -> bool {
+        let constants = self.constants.len();
+        let used =
+            SlotUses::default().of(self.header.variables[variable].values.parts(), constants + variable);
+        used.iter().all(|slot| *slot < constants)
+    }
+
     /// Gives the scan its box, of which the last `hulls` sides are wider than the ranges of their variables. Returns
     /// `None` if the scan cannot have that box.
     #[must_use]

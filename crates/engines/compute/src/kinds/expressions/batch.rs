@@ -54,7 +54,7 @@ impl ComputeKind for Batch {
             if sampled.next_if_eq(&number).is_none() {
                 continue;
             }
-            let computed = expression::answer(text, rules(self), challenge.control)?;
+            let computed = expression::answer_knowing(text, rules(self), &self.known, challenge.control)?;
             if computed != *answer {
                 let claimed = answer.to_string();
                 let computed = computed.to_string();
@@ -90,7 +90,7 @@ fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
     let slow_answers: Result<Vec<Answer>, Cancelled> = remaining
         .into_par_iter()
         .inspect(note_helpers())
-        .map(|text| expression::answer_generally(text, rules, control))
+        .map(|text| expression::answer_knowing(text, rules, &batch.known, control))
         .collect();
     let mut slow_answers = slow_answers?.into_iter();
     Ok(fast_answers.into_iter().filter_map(|answer| answer.or_else(|| slow_answers.next())).collect())

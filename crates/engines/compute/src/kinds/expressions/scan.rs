@@ -122,9 +122,9 @@ impl ComputeKind for ScanTask {
     }
 }
 
-/// Returns whether each position of the scan is a single point.
+/// Returns whether each position of the scan is at most one point, which can be computed by itself.
 fn has_single_points(scan: &Scan) -> bool {
-    scan.box_sides.len() == scan.header.variables.len()
+    scan.box_sides.len() == scan.header.variables.len() && scan.carried_count() == 0
 }
 
 /// Recomputes a random block, and points that the other blocks name. Returns the number of positions recomputed.

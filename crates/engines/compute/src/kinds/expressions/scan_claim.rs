@@ -1,14 +1,17 @@
 //! Compares the blocks that an outcome claims with their recomputation.
 //!
-//! A block is computed with the number of hits that the outcome claims before it. By induction, an outcome of the right
+//! A block is computed with the hits and the carried values that the outcome claims before it. By induction, an outcome of the right
 //! shape is therefore right if each of its blocks is.
 
-use std::ops::RangeInclusive;
+use std::{
+    ops::RangeInclusive,
+    sync::atomic::{AtomicBool, Ordering},
+};
 
 use arithmetic::control::Control;
-use evaluator::scan::scan_block;
+use evaluator::scan::{BlockStart, scan_block, scan_block_from};
 use expression::Scan;
-use job::expressions::{BlockEnd, Point, ScanTask, ScannedBlock, ScannedBlocks, point_names};
+use job::expressions::{BlockEnd, CarriedValue, Point, ScanTask, ScannedBlock, ScannedBlocks, point_names};
 use wire::thousands::counted;
 
 use crate::kinds::{AuditFault, spot::SpotFinding};
@@ -18,6 +21,9 @@ pub(super) struct ClaimedBlock {
     task: ScanTask,
     positions: RangeInclusive<u128>,
     earlier_hits: u64,
+    carried: Vec<CarriedValue>,
+    /// Whether the whole block has been recomputed, with the claimed result.
+    is_confirmed: AtomicBool,
     pub(super) claimed: ScannedBlock,
 }
 
@@ -30,7 +36,16 @@ pub(super) fn claimed_blocks(
     let mut claims = Vec::with_capacity(outcome.0.len());
     let mut earlier_hits = 0;
     for (positions, block) in task.blocks().zip(&outcome.0) {
-        claims.push(ClaimedBlock { task: task.clone(), positions, earlier_hits, claimed: block.clone() });
+        let carried = task.carried_after(claims.last().map(|claim: &ClaimedBlock| &claim.claimed)).to_vec();
+        let is_confirmed = AtomicBool::new(false);
+        claims.push(ClaimedBlock {
+            task: task.clone(),
+            positions,
+            earlier_hits,
+            carried,
+            is_confirmed,
+            claimed: block.clone(),
+        });
         earlier_hits += block.hits;
     }
     Ok(claims)
@@ -44,7 +59,12 @@ impl ClaimedBlock {
 
     /// Recomputes the whole block.
     pub(super) fn check(&self, control: &Control) -> SpotFinding {
-        let computed = scan_block(&self.task, self.positions.clone(), self.earlier_hits, control)?;
+        if self.is_confirmed.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        let start = BlockStart { earlier_hits: self.earlier_hits, carried: &self.carried };
+        let computed = scan_block_from(&self.task, self.positions.clone(), start, control)?;
+        self.is_confirmed.store(computed == self.claimed, Ordering::Relaxed);
         Ok((computed != self.claimed).then(|| self.fault(&computed)))
     }
 
@@ -60,14 +80,15 @@ impl ClaimedBlock {
     }
 
     /// Recomputes the position of `point` alone. If that does not confirm the claim, the whole block decides: a refusal
-    /// may be due to the limits of a block.
+    /// may be due to the limits of a block. So it does if the scan carries values, which only a block starts with.
     fn check_point(
         &self,
         point: &Point,
         confirms: &dyn Fn(&ScannedBlock) -> bool,
         control: &Control,
     ) -> SpotFinding {
-        if let Some(position) = position_of(self.scan(), point)
+        if self.scan().carried_count() == 0
+            && let Some(position) = position_of(self.scan(), point)
             && confirms(&scan_block(&self.task, position..=position, 0, control)?)
         {
             return Ok(None);
@@ -89,6 +110,7 @@ impl ClaimedBlock {
                 self.describe_end(block),
                 next_hit.unwrap_or_else(|| "no further hit".to_owned()),
                 counted(block.hits, "hit"),
+                counted(block.extras.probable.count, "probable hit"),
                 unsettled.unwrap_or_else(|| "no unsettled point".to_owned()),
                 format!("the checksum {:016x}", block.checksum),
             ]

@@ -127,6 +127,10 @@ words! {
     ScanInBatch = "a `for` or a `find` of this form cannot be answered as one expression; submit it as a job, which cuts \
                    it into tasks",
     TooLargeProduct = "a shared product has more than the limit of {} bits; make the numbers smaller",
+    TooLongRequest = "the variables and the leading `let`s of the statement need more than the limit of {} bytes to \
+                      describe; use fewer of them",
+    ListedNoInteger = "the variable `{}` of a `for` or a `find` takes only integers; write `all(…)` or `count(…)` for \
+                       other values",
     TooLargeState = "the variables of `with` need more than the limit of {} bits together; make the numbers smaller",
     // Fragments that name an operation or a value.
     Operation = "`{} {} {}`",

@@ -19,6 +19,7 @@ use wire::{
 use super::{
     scan_request::{RequestedPart, ScanPass},
     scan_value::CarriedValue,
+    scanned::ScannedBlock,
 };
 use crate::{
     answers::Version,
@@ -168,11 +169,13 @@ impl ScanTask {
         }
     }
 
-    /// Returns the values before the task's first position.
+    /// Returns the values with which the block after `earlier` starts. The first block has no earlier one.
     #[must_use]
-    pub fn carried(&self) -> &[CarriedValue] {
+    pub fn carried_after<'t>(&'t self, earlier: Option<&'t ScannedBlock>) -> &'t [CarriedValue] {
         match &self.requested {
-            Some(RequestedPart { pass: ScanPass::Points(carried), .. }) => carried,
+            Some(RequestedPart { pass: ScanPass::Points(carried), .. }) => {
+                earlier.map_or(carried, |block| &block.extras.carried)
+            }
             _ => &[],
         }
     }

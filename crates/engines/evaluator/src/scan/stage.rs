@@ -1,0 +1,179 @@
+//! Prepares a scan, or a part of one, for its points: its exact evaluator, and the routines for the values so far.
+
+use std::{
+    ops::RangeInclusive,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use arithmetic::control::{Cancelled, Control};
+use expression::Scan;
+use job::expressions::Coverage;
+
+use super::{
+    chunk::{PointCursor, first_points},
+    tiers::RoutineTiers,
+};
+use crate::{
+    expression::{
+        EvalStop,
+        point::{PointEvaluator, PointValue, Untested},
+    },
+    routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
+};
+
+/// What the stages of one task have in common.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct StageRules<'s> {
+    pub(super) uses_routines: bool,
+    pub(super) point_units: u64,
+    pub(super) control: &'s Control,
+}
+
+pub(super) struct Stage<'s> {
+    pub(super) scan: &'s Scan,
+    pub(super) evaluator: PointEvaluator<'s>,
+    pub(super) rules: StageRules<'s>,
+    prepared: Mutex<PreparedTiers>,
+}
+
+#[derive(Default)]
+struct PreparedTiers {
+    /// The values of each variable for which `tiers` is valid.
+    sides: Vec<RangeInclusive<i128>>,
+    tiers: Arc<RoutineTiers>,
+}
+
+/// The points of a chunk that its filter does not reject.
+#[derive(Debug, Default)]
+pub(super) struct PassingPoints {
+    /// Their indices, ascending, each with the conditions that are still open at it.
+    pub(super) points: Vec<(u32, Untested)>,
+    /// The checksum and the coverage of the filter, at the points where it is true or false.
+    pub(super) totals: PointTotals,
+}
+
+impl<'s> Stage<'s> {
+    pub(super) fn new(scan: &'s Scan, evaluator: PointEvaluator<'s>, rules: StageRules<'s>) -> Self {
+        Self { scan, evaluator, rules, prepared: Mutex::default() }
+    }
+
+    /// Returns the stage of another scan with the same constants.
+    pub(super) fn for_part(&self, scan: &'s Scan) -> Self {
+        Self::new(scan, self.evaluator.for_part(scan), self.rules)
+    }
+
+    /// Returns routines that are valid for `runs`.
+    pub(super) fn tiers(&self, runs: &[PointRun]) -> Arc<RoutineTiers> {
+        let mut prepared = self.prepared.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sides = prepared.sides.clone();
+        for run in runs.iter().filter(|_| self.rules.uses_routines) {
+            let last = run.first..=run.first + i128::from(run.length - 1);
+            for (index, values) in run.outer.iter().map(|value| *value..=*value).chain([last]).enumerate() {
+                match sides.get_mut(index) {
+                    Some(side) if side.contains(values.start()) && side.contains(values.end()) => {}
+                    Some(side) => {
+                        *side =
+                            rounded_outwards(*side.start().min(values.start()), *side.end().max(values.end()))
+                    }
+                    None => sides.push(rounded_outwards(*values.start(), *values.end())),
+                }
+            }
+        }
+        if sides != prepared.sides {
+            let variables: Vec<_> =
+                sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
+            let tiers = RoutineTiers::of(RoutineSource {
+                scan: self.scan,
+                constants: &self.evaluator.integer_constants(),
+                variables: &variables,
+                inputs: self.scan.running.as_ref().map_or(0, |running| running.sums.len()),
+                checksum: ChecksumKind::Folded,
+                uses_gate: true,
+                headers: &self.scan.headers(),
+                point_units: self.rules.point_units,
+            });
+            *prepared = PreparedTiers { sides, tiers: Arc::new(tiers) };
+        }
+        Arc::clone(&prepared.tiers)
+    }
+
+    /// Evaluates a [filter alone](Scan::filter_alone).
+    fn passing(&self, runs: &[PointRun]) -> Result<PassingPoints, Cancelled> {
+        let control = self.rules.control;
+        let settled = self.tiers(runs).settle(runs, &[], usize::MAX, control)?;
+        let mut totals = settled.totals;
+        let mut points: Vec<_> =
+            settled.first_hits.into_iter().map(|index| (index, Untested::Nothing)).collect();
+        let mut cursor = PointCursor::new(runs);
+        for index in settled.set_aside {
+            match self.evaluator.evaluate(cursor.at(index), Untested::Filter, &mut Vec::new()) {
+                Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+                Ok(result) if matches!(result.value, PointValue::Boolean(_)) => {
+                    totals.checksum = totals.checksum.wrapping_add(result.checksum);
+                    totals.coverage |= result.coverage;
+                    points.extend(
+                        (result.value == PointValue::Boolean(true)).then_some((index, Untested::Nothing)),
+                    );
+                }
+                _ => points.push((index, Untested::Filter)),
+            }
+        }
+        points.sort_unstable_by_key(|(index, _)| *index);
+        // The headers of the filter alone have other numbers than in their scan.
+        let coverage = Coverage(totals.coverage.0 & Coverage::FRACTION_REMAINDER.0);
+        Ok(PassingPoints {
+            points,
+            totals: PointTotals { checksum: totals.checksum, coverage, ..PointTotals::default() },
+        })
+    }
+}
+
+/// A stage whose filter is evaluated apart from its body, so that routines find the few points that need exact
+/// arithmetic.
+pub(super) struct FilteredStage<'s> {
+    pub(super) whole: Stage<'s>,
+    filter: Option<Stage<'s>>,
+}
+
+impl<'s> FilteredStage<'s> {
+    /// `filter` is the filter of `whole` alone, unless that stays with the body.
+    pub(super) fn new(whole: Stage<'s>, filter: Option<&'s Scan>) -> Self {
+        Self { filter: filter.map(|filter| whole.for_part(filter)), whole }
+    }
+
+    /// Returns the most points that a chunk should have.
+    pub(super) fn chunk_points_max(&self) -> u32 {
+        const GATED: u32 = 1 << 22;
+        const UNGATED: u32 = 1 << 16;
+        if self.filter.as_ref().is_some_and(|filter| filter.scan.gate().is_some()) { GATED } else { UNGATED }
+    }
+
+    /// `untested` is what the walk has left open for all of `runs`.
+    pub(super) fn passing(&self, runs: &[PointRun], untested: Untested) -> Result<PassingPoints, Cancelled> {
+        if let Some(filter) = self.filter.as_ref().filter(|_| untested == Untested::Filter) {
+            return filter.passing(runs);
+        }
+        let has_nothing = untested == Untested::Filter && self.whole.scan.header.filter.is_none();
+        let untested =
+            if has_nothing && self.whole.scan.has_fractions { Untested::Nothing } else { untested };
+        let points = (0..runs.iter().map(|run| run.length).sum()).map(|index| (index, untested)).collect();
+        Ok(PassingPoints { points, totals: PointTotals::default() })
+    }
+
+    /// Returns the totals of the filter for a chunk whose point `end` has ended the scan.
+    pub(super) fn totals_before(
+        &self,
+        runs: &[PointRun],
+        end: u32,
+        untested: Untested,
+    ) -> Result<PointTotals, Cancelled> {
+        Ok(self.passing(&first_points(runs, end), untested)?.totals)
+    }
+}
+
+/// Widens a range to powers of two, so that many tasks share a routine. A positive range stays positive.
+pub(super) fn rounded_outwards(first: i128, last: i128) -> RangeInclusive<i128> {
+    let all_ones = |value: i128| if value > 0 { i128::MAX >> (value.leading_zeros() - 1) } else { 0 };
+    let first = if first < 0 { !all_ones(!first) } else { first.min(1) };
+    first..=all_ones(last)
+}
