@@ -335,7 +335,7 @@ proptest! {
         offset in -1..2,
         factor in 1..1000,
     ) {
-        let base: Integer = Integer::from((Integer::from(1) << base_bits) + base_offset).max(Integer::from(2));
+        let base = Ord::max((Integer::from(1) << base_bits) + base_offset, Integer::from(2));
         let n = Integer::from(rug::ops::Pow::pow(&base, exponent)) * if factor < 500 { 1 } else { factor } + offset;
         let text = rebuilt(&n, &base);
         prop_assert_eq!(ask(&text).to_string(), "true", "{}", text);
