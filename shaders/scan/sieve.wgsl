@@ -14,6 +14,9 @@ const UNTESTED: u32 = 2u;
 // A node holds half of its prime, and below that the number of the next node, or 0.
 const NODE_BITS: u32 = 11u;
 
+// The primes below 32 have a multiple in each word of a bitmap.
+const PATTERNED_PRIMES: u32 = 10u;
+
 struct Line {
     // Its first word in `memory`.
     start: u32,
@@ -93,6 +96,11 @@ fn open_line(piece: Piece, number: u32, lists_factors: bool, local: u32) {
     }
 }
 
+fn sieving_prime(rank: u32) -> SievingPrime {
+    let value = work.words[work.count * PIECE_WORDS + rank];
+    return SievingPrime(value, 0xffffffffu / value);
+}
+
 // Barrett's estimate of the quotient is too small by at most 1.
 fn reduced(a: u32, prime: SievingPrime) -> u32 {
     let rest = a - limb_multiply_high(a, prime.reciprocal) * prime.value;
@@ -145,30 +153,69 @@ fn list_factor(line: Line, number: u32, index: u32, prime: u32) {
     }
 }
 
+// Returns the bits of the multiples of `prime` in the word at `position`. `pattern` has those of a word that begins with one.
+fn pattern_bits(prime: u32, pattern: u32, first: u32, position: u32) -> u32 {
+    return pattern << ((first + 32u * (prime * MEMORY_WORDS - position)) % prime);
+}
+
+// Crosses out the multiples of the primes below 32 a word at a time, in a line with a stride of 2. Returns their sum.
+fn cross_out_patterns(line: Line, local: u32) -> u32 {
+    let digits = digits_of_value(line.first, line.digit_bits);
+    var firsts: array<u32, PATTERNED_PRIMES>;
+    var sum = 0u;
+    for (var rank = 0u; rank < min(line.primes, PATTERNED_PRIMES); rank += 1u) {
+        let prime = sieving_prime(rank);
+        firsts[rank] = multiples_of(prime, residue(digits, line.digit_bits, prime), 2u, true).first;
+        sum += prime.value;
+    }
+    for (var position = local; position < bitmap_words(line.length) && line.primes > 0u; position += WORKGROUP) {
+        var bits = pattern_bits(3u, 0x49249249u, firsts[0], position);
+        bits |= pattern_bits(5u, 0x42108421u, firsts[1], position);
+        bits |= pattern_bits(7u, 0x10204081u, firsts[2], position);
+        bits |= pattern_bits(11u, 0x00400801u, firsts[3], position);
+        bits |= pattern_bits(13u, 0x04002001u, firsts[4], position);
+        bits |= pattern_bits(17u, 0x00020001u, firsts[5], position);
+        bits |= pattern_bits(19u, 0x00080001u, firsts[6], position);
+        bits |= pattern_bits(23u, 0x00800001u, firsts[7], position);
+        bits |= pattern_bits(29u, 0x20000001u, firsts[8], position);
+        bits |= pattern_bits(31u, 0x80000001u, firsts[9], position);
+        atomicAnd(&memory[line.start + position], ~bits);
+    }
+    return sum;
+}
+
 // A small prime has so many multiples that it takes a round of its own. In a later round each invocation has a prime.
 fn cross_out(number: u32, lists_factors: bool, has_short_stride: bool, local: u32) {
     let line = lines[number];
-    let table = work.count * PIECE_WORDS;
     let first = digits_of_value(line.first, line.digit_bits);
     let stride = digits_of_value(line.stride, line.digit_bits);
     let rounds = line.shared_primes + (line.primes - line.shared_primes + WORKGROUP - 1u) / WORKGROUP;
     var sum = 0u;
-    for (var round = 0u; round < rounds; round += 1u) {
+    var round = 0u;
+    if has_short_stride && !lists_factors {
+        sum = cross_out_patterns(line, local) * u32(local == 0u);
+        round = PATTERNED_PRIMES;
+    }
+    for (; round < rounds; round += 1u) {
         let is_shared = round < line.shared_primes;
         let rank = select(line.shared_primes + (round - line.shared_primes) * WORKGROUP + local, round, is_shared);
-        let value = work.words[table + min(rank, line.primes - 1u)];
-        let prime = SievingPrime(value, 0xffffffffu / value);
+        let prime = sieving_prime(min(rank, line.primes - 1u));
         let stride_residue = select(residue(stride, line.digit_bits, prime), word_low(line.stride), has_short_stride);
         let multiples = multiples_of(prime, residue(first, line.digit_bits, prime), stride_residue, has_short_stride);
         let has_multiples = rank < line.primes && multiples.first < line.length;
         let step = multiples.step * select(1u, WORKGROUP, is_shared);
-        sum += select(0u, value, rank < line.primes && (!is_shared || local == 0u));
+        sum += select(0u, prime.value, rank < line.primes && (!is_shared || local == 0u));
         var index = select(line.length, multiples.first + select(0u, local * multiples.step, is_shared), has_multiples);
-        for (; index < line.length; index += step) {
-            if lists_factors {
-                list_factor(line, number, index, value);
-            } else {
+        // Most primes have one multiple or none. With the test at its end, the loop then takes a single turn.
+        loop {
+            if index < line.length && lists_factors {
+                list_factor(line, number, index, prime.value);
+            } else if index < line.length {
                 clear_bit(line.start, index);
+            }
+            index += step;
+            if index >= line.length {
+                break;
             }
         }
     }

@@ -59,6 +59,8 @@ pub enum DeviceDrill {
     DispatchSteps(u64),
     /// This function changes the output of every dispatch, after its receipt was checked.
     WrongOutput(fn(&mut [u32])),
+    /// Changes the input of each dispatch of a scan.
+    WrongScanInput(fn(&mut [u8])),
 }
 
 /// An opened GPU.

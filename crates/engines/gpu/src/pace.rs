@@ -43,11 +43,16 @@ impl Pace {
     /// Records that a dispatch of `items` items took `elapsed`. Ignores a dispatch of less than half the
     /// current size, such as the last one of a task.
     pub(super) fn record(&mut self, items: u32, elapsed: Duration) {
+        self.record_growing(items, elapsed, GROWTH_MAX);
+    }
+
+    /// Like [`Pace::record`], with another bound on the growth.
+    pub(super) fn record_growing(&mut self, items: u32, elapsed: Duration, growth_max: u64) {
         if items < self.items / 2 {
             return;
         }
         let target = u128::from(items) * TARGET_DURATION.as_nanos() / elapsed.as_nanos().max(1);
-        let items_max = (u64::from(items) * GROWTH_MAX).min(u64::from(ITEMS_MAX));
+        let items_max = (u64::from(items) * growth_max).min(u64::from(ITEMS_MAX));
         let target = u64::try_from(target)
             .unwrap_or(u64::MAX)
             .clamp(ITEMS_MIN.into(), items_max.max(ITEMS_MIN.into()));

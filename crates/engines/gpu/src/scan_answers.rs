@@ -16,25 +16,26 @@ use super::{
     scan::{KERNEL_NAME, answer_range},
 };
 
-/// The first has arguments of 32 bits, and lists of factors. The second has negative ones, and ones of 64 and of up to 256
-/// bits. The third has a gate and a screen, and the fourth a refilled loop. Each comes with its first point.
-const SUMS: [(&str, i128); 4] = [
+/// Each comes with its first point. A driver compiles several short kernels sooner than a long one.
+const SUMS: [(&str, i128); 5] = [
+    // Arguments of 32 bits, and lists of factors.
     (
         "sum(n in 2^21..=2^22: let a = n * 2654435761 % (2^32 - 1) + 1: \
-         gcd(a, n) + powmod(n, a, a) + if(is_prime(a), a // n, totient(3*n)))",
+         gcd(a, n) + powmod(n, a, a) + fib(n) % a + if(is_prime(a), a // n, totient(3*n)))",
         1 << 21,
     ),
+    // Negative arguments, and ones of 64 and of up to 256 bits.
     (
         "sum(n in -64..=2^22: let a = n * 11400714819323198485 % (2^64 - 1) + 1: \
          gcd(a, 6469693230) + gcd(a * n, 10^25) + powmod(3, a, a) + jacobi(n^2, 2^64 - 59) \
-         + a^3 * n // (a // 5 + 1) % (a * 1000003))",
+         + a^3 * n // (a // 5 + 1) % (a + 2^90))",
         -64,
     ),
-    (
-        "sum(n in 10^15..=10^15 + 2^22 if is_prime(n): \
-         powmod(2, n - 1, n^2) + fib(n) % n^2 + if(n % 3 == 1, next_prime(n), 0))",
-        1_000_000_000_000_000,
-    ),
+    // A gate whose survivors are tested.
+    ("sum(n in 10^15..=10^15 + 2^22 if is_prime(n): next_prime(n))", 1_000_000_000_000_000),
+    // A screen, and moduli of two words.
+    ("sum(n in 1..=2^22 if n % 5 == 2: powmod(2, n^2, n + 3^70) - fib(n^2) % (n + 3^70))", 1),
+    // A refilled loop.
     ("sum(n in 2..=2^22: steps(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)))", 2),
 ];
 const POINTS: u32 = 330;

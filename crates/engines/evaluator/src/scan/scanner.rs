@@ -30,7 +30,7 @@ use crate::{
         EvalStop,
         point::{PointEvaluator, PointRules, Untested},
     },
-    routine::{ChecksumKind, IntegerBounds, PointRun, RoutineSource},
+    routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
 
 /// A batch on the CPU has this many chunks for each thread, so that the threads end together.
@@ -48,6 +48,8 @@ const CHUNK_RUNS_MAX: usize = 1 << 10;
 const BATCH_TIME: Duration = Duration::from_millis(100);
 /// An accelerator gets the wide routine once it defers more than one in this many runs.
 const DEFERRED_SHARE_MAX: usize = 8;
+/// The CPU first looks for the hits of an accelerator's run in this many times the points that should have them.
+const LISTING_MARGIN: u64 = 32;
 
 /// The points below a guard that is not settled are evaluated so many at a time.
 const DOUBTFUL_BATCH: BatchShape = BatchShape { run_length: 1 << 10, runs: 1 << 10, points: 1 << 10 };
@@ -138,6 +140,12 @@ enum BatchPiece<'r> {
     Open(&'r [PointRun]),
     /// A run of an accelerator, which may be wrapped.
     Returned(&'r PointRun),
+    /// Such a run that is settled, and whose first `wanted` hits must be listed.
+    Unlisted {
+        run: &'r PointRun,
+        totals: PointTotals,
+        wanted: u64,
+    },
 }
 
 impl<'s> BlockScanner<'s> {
@@ -395,7 +403,7 @@ impl<'s> BlockScanner<'s> {
         Ok(reports)
     }
 
-    /// Adds what an accelerator has settled. The CPU computes the other runs, and those whose hits must be listed.
+    /// Adds what an accelerator has settled. The CPU computes the other runs, and finds the hits that must be listed.
     fn add_reports(
         &self,
         runs: &[PointRun],
@@ -410,8 +418,9 @@ impl<'s> BlockScanner<'s> {
                 BatchPiece::Settled(ScanPart { totals, ..ScanPart::default() })
             }
             PointRunReport::Settled(totals) => {
-                hits_wanted = hits_wanted.saturating_sub(totals.hits);
-                BatchPiece::Returned(run)
+                let wanted = hits_wanted.min(totals.hits);
+                hits_wanted -= wanted;
+                BatchPiece::Unlisted { run, totals, wanted }
             }
             PointRunReport::Ends | PointRunReport::Deferred => BatchPiece::Returned(run),
         });
@@ -440,6 +449,17 @@ impl<'s> BlockScanner<'s> {
             _ if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
             BatchPiece::Open(runs) => scan(index, runs),
             BatchPiece::Returned(run) => scan(index, &tuning.rows_of(run)),
+            BatchPiece::Unlisted { run, totals, wanted } => {
+                let expected = u64::from(run.length).div_ceil(totals.hits) * wanted;
+                let length = u32::try_from(LISTING_MARGIN * expected).unwrap_or(u32::MAX);
+                if length < run.length / 2 {
+                    let start = chunks.scan(&tuning.rows_of(&PointRun { length, ..run.clone() }))?;
+                    if start.listed.len() as u64 >= wanted && is_settled(&start) {
+                        return Ok(ScanPart { totals, listed: start.listed, ..ScanPart::default() });
+                    }
+                }
+                scan(index, &tuning.rows_of(run))
+            }
         };
         let computed: Vec<Result<ScanPart, Cancelled>> =
             pieces.into_par_iter().inspect(note_helpers()).enumerate().map(compute).collect();
@@ -457,10 +477,13 @@ pub(super) fn report_progress(positions: &RangeInclusive<u128>, position: u128, 
     control.set_permille((done * 1000_u32 / all).to_u16().unwrap_or(1000));
 }
 
+fn is_settled(part: &ScanPart) -> bool {
+    part.end.is_none() && part.unsettled.is_none()
+}
+
 fn report_on_cpu(chunks: ChunkScanner<'_>, rows: &[PointRun]) -> Result<PointRunReport, Cancelled> {
     let part = chunks.scan(rows)?;
-    let is_settled = part.end.is_none() && part.unsettled.is_none();
-    Ok(if is_settled { PointRunReport::Settled(part.totals) } else { PointRunReport::Ends })
+    Ok(if is_settled(&part) { PointRunReport::Settled(part.totals) } else { PointRunReport::Ends })
 }
 
 /// Regroups the points into chunks of `chunk_points`.

@@ -223,6 +223,9 @@ impl<'a> OpenBatch<'a> {
         if primes > 0 {
             input.extend_from_slice(PrimeTable::bytes(primes));
         }
+        if let Some(DeviceDrill::WrongScanInput(change)) = self.device.drill {
+            change(&mut input);
+        }
         input
     }
 

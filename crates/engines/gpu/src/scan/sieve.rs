@@ -47,7 +47,8 @@ const PRIME_TURNS_MAX: u32 = 20_000;
 const ROUND_TURNS: u32 = 3;
 /// The workgroup takes one more small prime together for this many values of a line.
 const VALUES_PER_SHARED_PRIME: u32 = 1024;
-const SHARED_PRIMES_MIN: u32 = 4;
+/// They include the shader's `PATTERNED_PRIMES`, which a line of `is_prime` always has.
+const SHARED_PRIMES_MIN: u32 = 10;
 /// The shader's `PRIME` and `UNTESTED`.
 const PRIME: u32 = 1;
 const UNTESTED: u32 = 2;

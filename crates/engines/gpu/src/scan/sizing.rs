@@ -26,6 +26,8 @@ const SLICE_OVERHEAD_TURNS: u32 = 4;
 const UNSCREENED_BATCHES: u32 = 16;
 /// The factor by which a run and the points of an invocation may grow from one dispatch to the next.
 const GROWTH_MAX: u32 = 4;
+/// The same for a run and a batch of a kernel without loops, whose points cannot differ much. Each dispatch costs the host.
+const STRAIGHT_GROWTH_MAX: u32 = 32;
 /// The turns that an invocation should take. The rest of the bound is for costlier points, and for the turns that it
 /// shares with others.
 const TURNS_TARGET: u32 = WORK_TURNS_MAX / 8;
@@ -89,6 +91,8 @@ pub(super) struct ScanSizing {
     /// The loops of the kernel. Mesa's software driver counts a turn for each, whether a point enters it or not.
     loops: u32,
     schedule: LaneSchedule,
+    /// Whether the kernel has no loop, not even in a sieve.
+    is_straight: bool,
     pace: Pace,
     pub(super) budget: StepBudget,
     /// The least budget of a workgroup, for each point of an invocation.
@@ -108,15 +112,17 @@ pub(super) struct ScanSizing {
 impl ScanSizing {
     /// A kernel with loops starts small, since a single point may take all the turns of an invocation.
     pub(super) fn new(loops: u32, schedule: LaneSchedule) -> Self {
+        let is_straight = loops == 0 && schedule == LaneSchedule::Strided;
         Self {
             loops,
             schedule,
-            pace: if loops == 0 { Pace::default() } else { Pace::slowest() },
+            is_straight,
+            pace: if is_straight { Pace::default() } else { Pace::slowest() },
             budget: StepBudget::default(),
             wanted_point_steps: 0,
             is_warm: false,
             run_length_max: RUN_LENGTH_MIN,
-            invocation_points: if loops == 0 { INVOCATION_POINTS_MAX } else { 1 },
+            invocation_points: if is_straight { INVOCATION_POINTS_MAX } else { 1 },
             invocation_points_max: piece_points_max(schedule) / WORKGROUP_INVOCATIONS,
             slice_turns: SLICE_OVERHEAD_TURNS,
             unscreened_batches: 0,
@@ -153,7 +159,7 @@ impl ScanSizing {
     pub(super) fn size(&self, runs: &[PointRun]) -> DispatchSize {
         let points = u32::try_from(points_of(runs)).unwrap_or(u32::MAX);
         let points_min = match self.schedule {
-            LaneSchedule::Strided if self.loops > 0 => LOOPING_POINTS_MIN,
+            LaneSchedule::Strided if !self.is_straight => LOOPING_POINTS_MIN,
             LaneSchedule::Refilled => REFILLED_POINTS_MIN,
             // A launch takes longer than a full piece without loops, and the host has work for each piece.
             LaneSchedule::Strided | LaneSchedule::Queued => self.invocation_points,
@@ -183,8 +189,13 @@ impl ScanSizing {
     }
 
     pub(super) fn record(&mut self, measures: DispatchMeasures) {
+        let growth = if self.is_straight { STRAIGHT_GROWTH_MAX } else { GROWTH_MAX };
         if self.is_warm {
-            self.pace.record(u32::try_from(measures.points).unwrap_or(u32::MAX), measures.elapsed);
+            self.pace.record_growing(
+                u32::try_from(measures.points).unwrap_or(u32::MAX),
+                measures.elapsed,
+                growth.into(),
+            );
         }
         self.is_warm = true;
         let length_max = piece_points_max(self.schedule);
@@ -194,7 +205,7 @@ impl ScanSizing {
                 .unwrap_or(u32::MAX)
                 .clamp(DEFERRING_RUN_LENGTH_MIN, length_max);
         } else if measures.deferred_runs == 0 {
-            self.run_length_max = (GROWTH_MAX * self.run_length_max).min(length_max);
+            self.run_length_max = (growth * self.run_length_max).min(length_max);
         }
         let costs = measures.costs;
         if costs.turns == CUT_SHORT && costs.invocation_points > 1 {

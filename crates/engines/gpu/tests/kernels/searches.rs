@@ -6,7 +6,7 @@ use evaluator::{
     routine::{PointRun, PointTotals, Routine},
     scan::{self, PointRunReport, ScanProgress, WrappedRows},
 };
-use gpu::{GpuAccelerator, LaneSchedule, RunForm, ScanShader, Variant};
+use gpu::{DeviceDrill, GpuAccelerator, GpuError, LaneSchedule, RunForm, ScanShader, Variant};
 use job::{
     answers::Version,
     expressions::{BlockEnd, Coverage, ScanTask},
@@ -18,7 +18,9 @@ use proptest::{
 use rayon::prelude::*;
 use rug::{Integer, integer::Order};
 
-use crate::{adapters::long_engines, random_statements::whole_task, scans::exact_blocks};
+use crate::{
+    adapters::long_engines, dispatch_checks::drilled, random_statements::whole_task, scans::exact_blocks,
+};
 
 /// The most points of a piece.
 const SEGMENT: u32 = 1 << 17;
@@ -231,8 +233,20 @@ fn runs_wrap_over_the_rows_of_a_box() {
 }
 
 #[test]
+fn a_card_notices_a_wrong_prime_in_its_table() {
+    let task = ScanTask { last: 999, ..whole_task("count(n in 10^6..=10^7: is_prime(n))") };
+    let routine = scan::routines(&task, task.first..=task.last).remove(0);
+    // The input ends with the largest prime.
+    let change_last_word = |input: &mut [u8]| input[input.len() - 4] ^= 2;
+    for (_, engine) in drilled(DeviceDrill::WrongScanInput(change_last_word)) {
+        let reports = engine.run_long_pieces(&routine, &[run(&[], 1_000_000, 1000)]);
+        assert!(matches!(reports, Err(GpuError::Mismatch { .. })), "{reports:?}");
+    }
+}
+
+#[test]
 fn a_search_for_wieferich_primes_stays_on_the_gpu_beyond_a_word() {
-    let statement = "find p in 10^15..=10^15 + 10^7 if is_prime(p): powmod(2, p - 1, p^2) % 1000 == 1";
+    let statement = "find p in 10^15..=10^15 + 10^7 if is_prime(p): powmod(2, p - 1, p^2) % 100 == 1";
     let task = ScanTask { last: 30_000, ..whole_task(statement) };
     assert!(task.scan().is_some_and(expression::Scan::has_kernel));
     assert_eq!(deferred_points(&task), 0);
