@@ -12,7 +12,7 @@ use evaluator::{
     scan::{Accelerator, BatchShape, CpuOnly, PointRunReport},
 };
 use job::{
-    expressions::{BlockEnd, ScanTask, ScannedBlocks},
+    expressions::{BlockEnd, CarriedValue, ScanTask, ScanValue, ScannedBlocks},
     outcome::Outcome,
     task::Task,
 };
@@ -234,5 +234,54 @@ fn a_task_that_no_plan_has_is_not_computed() {
     let no_scan = ScanTask { statement: "1 +".to_owned().into(), ..task };
     for task in [beyond, no_scan].map(Task::from) {
         assert!(run_on_cpu(&task, Formula::Direct, &Control::default()).is_err());
+    }
+}
+
+/// Each carries values from block to block, or has fractions.
+const ORDERED_STATEMENTS: [&str; 4] = [
+    "find n in 1..=9000: sum(k in 1..=n: moebius(k)) == 20",
+    "find p in 2..=9000 if is_prime(p) with s = 0 then s + p: s % p == 0",
+    "count(n in 1..=5000: sum(k in 1..=n if k % 500 == 0: sqrt(k)) > 99)",
+    "sum(n in 1..=20000 if is_prime(n): 1/n)",
+];
+
+#[test]
+fn an_ordered_scan_resumes_and_passes_its_audit() {
+    for task in ORDERED_STATEMENTS.map(whole) {
+        for writes in [1, 7] {
+            assert_eq!(
+                resume(&task, Engine::Cpu, interrupted(&task, writes)).count_events("resumed scan"),
+                1
+            );
+        }
+        assert_eq!(failures(&task, &correct(&task), 4), 0, "{}", task.statement.text());
+    }
+}
+
+#[test]
+fn a_false_carried_value_fails_the_audits_that_draw_its_block() {
+    let task = whole("count(n in 1..=2^14 with s = 0 then s + n: s < 0)");
+    let mut blocks = correct(&task);
+    let CarriedValue::Value(sum) = &mut blocks.0[15].extras.carried[0] else { panic!("it is refused") };
+    sum.low.magnitude[0] ^= 1;
+    // 10 are expected.
+    assert!((2..=22).contains(&failures(&task, &blocks, 160)));
+    blocks.0[15].extras.carried.clear();
+    assert!(matches!(audited(&task, &blocks, 0), AuditFinding::Failed(AuditFault::Shape(_))));
+}
+
+#[test]
+fn an_enclosure_of_another_form_fails_every_audit() {
+    let task = whole(ORDERED_STATEMENTS[3]);
+    let faults: [fn(&mut ScanValue); 4] = [
+        |value| value.denominator.magnitude.clear(),
+        |value| value.denominator.magnitude = vec![3],
+        |value| value.width.is_negative = true,
+        |value| value.exponent = i64::MAX,
+    ];
+    for fault in faults {
+        let mut blocks = correct(&task);
+        fault(blocks.0[2].extras.enclosure.as_mut().unwrap());
+        assert!(matches!(audited(&task, &blocks, 0), AuditFinding::Failed(AuditFault::Shape(_))));
     }
 }

@@ -303,6 +303,9 @@ impl<'a> Evaluator<'a> {
                 return jump_if(!self.accumulate()?, target);
             }
             EvalOp::EndReducer => {
+                if self.requests.is_some() {
+                    self.note_ending_reducer()?;
+                }
                 let ended = self.loops.end_reducer(&mut self.arithmetic, &mut self.variables)?;
                 self.end_loop(ended)?;
             }

@@ -68,7 +68,7 @@ struct OpenRange {
 }
 
 /// How far a reducer has come. Its ranges count as long as they are at its current point.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct ReducerProgress {
     pub(super) points: u64,
     /// The points up to the current one.

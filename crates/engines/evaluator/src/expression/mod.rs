@@ -269,5 +269,5 @@ impl<'l> Line<'l> {
 /// Answers with a request if a scan can get further than the evaluation has.
 fn request_instead(evaluator: &mut Evaluator<'_>, stop: EvalStop) -> Result<Answer, EvalStop> {
     let EvalStop::Refused(refusal) = &stop else { return Err(stop) };
-    evaluator.request_after(refusal)?.map(|request| Answer::Needs(Box::new(request))).ok_or(stop)
+    evaluator.answer_instead(refusal)?.ok_or(stop)
 }

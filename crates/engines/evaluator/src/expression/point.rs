@@ -228,7 +228,7 @@ impl<'s> PointEvaluator<'s> {
         {
             match attempt(self.rules.point_units, true) {
                 Ok((PointResult { value: PointValue::Boolean(true), .. }, _)) => {
-                    result.value = PointValue::ProbableHit
+                    result.value = PointValue::ProbableHit;
                 }
                 Err(cancelled @ EvalStop::Cancelled(_)) => return Err(cancelled),
                 _ => {}

@@ -192,6 +192,11 @@ impl<'s> OrderedScanner<'s> {
         }
         carried.resize(carried.len().max(self.sums.len()), Ok(FixedValue::Word(0)));
         let first = walk.position().and_then(|position| self.scan.point_at(position).first().copied());
+        if let Some(first) = first.filter(|_| walk.position() == Some(0) && self.scan.carried_count() > 0) {
+            for (sum, terms) in carried.iter_mut().zip(&self.sums) {
+                *sum = terms.initial(first);
+            }
+        }
         let reached = first.map_or(i128::MIN, |first| first.saturating_sub(1));
         Ok(Some(OrderedState { part, listed_max, carried, outer: Vec::new(), reached }))
     }
@@ -294,17 +299,17 @@ impl<'s> OrderedScanner<'s> {
             let Some(next) = next else { return Ok(false) };
             starts.push(std::mem::replace(&mut sums, next));
         }
-        let stage = &self.stage.whole;
-        let tiers = stage.tiers(row);
+        let whole = &self.stage.whole;
+        let tiers = whole.tiers(row);
         let listed_max = state.listed_max.saturating_sub(state.part.listed.len());
         let scan_run = |((run, columns), starts): ((&PointRun, Vec<TermColumn>), Vec<i128>)| {
             let columns = columns.into_iter().zip(starts).map(|(column, start)| column.into_sums(start));
             let Some(columns) = columns.collect::<Option<Vec<_>>>() else { return Ok(None) };
             let inputs: Vec<&[i128]> = columns.iter().map(Vec::as_slice).collect();
-            let control = stage.rules.control;
+            let control = whole.rules.control;
             let chunks = ChunkScanner {
                 goal: self.scan.goal,
-                evaluator: &stage.evaluator,
+                evaluator: &whole.evaluator,
                 tiers: &tiers,
                 inputs: &inputs,
                 listed_max,
@@ -401,7 +406,7 @@ impl<'s> OrderedScanner<'s> {
 
     /// Computes a chunk of a scan that carries nothing.
     fn fractions(&self, runs: &[PointRun], untested: Untested) -> Result<FractionChunk, Cancelled> {
-        let stage = &self.stage.whole;
+        let whole = &self.stage.whole;
         let goal = self.scan.goal;
         let mut part = ScanPart::default();
         let mut terms = self.terms.run();
@@ -409,7 +414,7 @@ impl<'s> OrderedScanner<'s> {
         let mut integers = None;
         if goal == Goal::Sum && untested == Untested::Filter && self.scan.header.filter.is_none() {
             // Routines settle the terms that happen to be integers.
-            let settled = stage.tiers(runs).settle(runs, &[], 0, stage.rules.control)?;
+            let settled = whole.tiers(runs).settle(runs, &[], 0, whole.rules.control)?;
             passing.points = settled.set_aside.into_iter().map(|index| (index, Untested::Nothing)).collect();
             passing.totals.coverage = settled.totals.coverage;
             integers = settled.totals.value;
@@ -453,7 +458,9 @@ impl<'s> OrderedScanner<'s> {
         };
         if self.scan.goal != Goal::Sum {
             let mut checksum = FoldedChecksum::default();
-            point.iter().for_each(|value| checksum.absorb(value.cast_unsigned()));
+            for value in point {
+                checksum.absorb(value.cast_unsigned());
+            }
             checksum.absorb(FixedValue::checksum_word_of(term.numerator, term.denominator));
             part.totals.checksum = part.totals.checksum.wrapping_add(checksum.0.into());
         }

@@ -136,7 +136,7 @@ impl ScanTuning {
 
 /// A share of a batch.
 enum BatchPiece<'r> {
-    Settled(ScanPart),
+    Settled(PointTotals),
     Open(&'r [PointRun]),
     /// A run of an accelerator, which may be wrapped.
     Returned(&'r PointRun),
@@ -415,7 +415,7 @@ impl<'s> BlockScanner<'s> {
         let mut hits_wanted = listed_max.saturating_sub(part.listed.len()) as u64;
         let pieces = runs.iter().zip(reports).map(|(run, report)| match report {
             PointRunReport::Settled(totals) if totals.hits == 0 || hits_wanted == 0 => {
-                BatchPiece::Settled(ScanPart { totals, ..ScanPart::default() })
+                BatchPiece::Settled(totals)
             }
             PointRunReport::Settled(totals) => {
                 let wanted = hits_wanted.min(totals.hits);
@@ -444,7 +444,7 @@ impl<'s> BlockScanner<'s> {
             })
         };
         let compute = |(index, piece)| match piece {
-            BatchPiece::Settled(settled) => Ok(settled),
+            BatchPiece::Settled(totals) => Ok(ScanPart { totals, ..ScanPart::default() }),
             // An earlier piece has ended the scan.
             _ if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
             BatchPiece::Open(runs) => scan(index, runs),

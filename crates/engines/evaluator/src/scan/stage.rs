@@ -72,8 +72,10 @@ impl<'s> Stage<'s> {
                 match sides.get_mut(index) {
                     Some(side) if side.contains(values.start()) && side.contains(values.end()) => {}
                     Some(side) => {
-                        *side =
-                            rounded_outwards(*side.start().min(values.start()), *side.end().max(values.end()))
+                        *side = rounded_outwards(
+                            *side.start().min(values.start()),
+                            *side.end().max(values.end()),
+                        );
                     }
                     None => sides.push(rounded_outwards(*values.start(), *values.end())),
                 }

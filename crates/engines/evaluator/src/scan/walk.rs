@@ -46,6 +46,13 @@ impl PointRow {
     }
 }
 
+/// A position whose points have variables outside the box.
+#[derive(Clone, Copy)]
+struct EnteredPosition {
+    /// Whether a guard of the box is doubtful.
+    is_doubtful: bool,
+}
+
 /// A variable outside the box.
 struct OpenVariable {
     later_values: VariableValues,
@@ -63,9 +70,8 @@ pub(super) struct PointWalk<'s> {
     /// Within a position, its `outer` has the values of the variables that are fixed for the current or next row.
     row: PointRow,
     has_row: bool,
-    is_within_position: bool,
-    /// Whether a guard of the current position is doubtful.
-    is_position_doubtful: bool,
+    /// It is set while the walk is within a position.
+    entered: Option<EnteredPosition>,
     /// The variables of `row.outer` that lie outside the box, and then the last variable if its values are listed.
     open: Vec<OpenVariable>,
     /// Whether the last batch ended within a position.
@@ -91,8 +97,7 @@ impl<'s> PointWalk<'s> {
             last_position: *positions.end(),
             row: PointRow::default(),
             has_row: false,
-            is_within_position: false,
-            is_position_doubtful: false,
+            entered: None,
             open: Vec::new(),
             has_paused_within_position: false,
             evaluated_values: 0,
@@ -121,7 +126,7 @@ impl<'s> PointWalk<'s> {
 
     /// Returns whether a new walk from [`PointWalk::position`] would go on in the same way.
     pub(super) fn is_between_positions(&self) -> bool {
-        !self.is_within_position
+        self.entered.is_none()
     }
 
     /// Returns the row of the next point, or `None` at the end.
@@ -132,7 +137,7 @@ impl<'s> PointWalk<'s> {
             && let Some(position) = self.position
         {
             self.control.check()?;
-            if self.is_within_position { self.descend()? } else { self.enter(position)? }
+            if self.entered.is_some() { self.descend()? } else { self.enter(position)? }
         }
         Ok(self.has_row.then_some(&self.row))
     }
@@ -141,11 +146,11 @@ impl<'s> PointWalk<'s> {
     fn enter(&mut self, position: u128) -> Result<(), Cancelled> {
         let sides = &self.scan.box_sides;
         self.row.outer = self.scan.point_at(position);
-        self.is_position_doubtful = false;
+        let mut is_doubtful = false;
         let mut last = sides.last().map_or(0, |side| *side.end());
         for index in self.scan.plain_sides()..sides.len() {
             let guard = self.evaluator.settled_guard(&self.row.outer[..index])?;
-            self.is_position_doubtful |= guard.is_none();
+            is_doubtful |= guard.is_none();
             let mut values = sides[index].clone();
             if guard != Some(false) && index + self.scan.hulls >= sides.len() {
                 let Some(VariableValues::Range(range)) = self.values(index)? else {
@@ -163,10 +168,10 @@ impl<'s> PointWalk<'s> {
             last = *values.end();
         }
         if !self.has_all_sides() {
-            self.is_within_position = true;
+            self.entered = Some(EnteredPosition { is_doubtful });
         } else if let Some(first) = self.row.outer.pop() {
             let last = first.saturating_add_unsigned(self.last_position - position).min(last);
-            self.begin_row(first..=last, self.is_position_doubtful);
+            self.begin_row(first..=last, is_doubtful);
         }
         Ok(())
     }
@@ -210,8 +215,9 @@ impl<'s> PointWalk<'s> {
             self.advance_outer();
             return Ok(());
         }
+        let is_position_doubtful = self.entered.is_some_and(|position| position.is_doubtful);
         let is_doubtful =
-            guard.is_none() || self.open.last().map_or(self.is_position_doubtful, |open| open.is_doubtful);
+            guard.is_none() || self.open.last().map_or(is_position_doubtful, |open| open.is_doubtful);
         let Some(values) = self.values(index)? else { return Ok(()) };
         self.evaluated_values = self.evaluated_values.saturating_add(values.remaining());
         if self.evaluated_values > TASK_SCAN_VALUES_MAX {
@@ -252,7 +258,7 @@ impl<'s> PointWalk<'s> {
             }
             return;
         }
-        self.is_within_position = false;
+        self.entered = None;
         self.advance_position(1);
     }
 

@@ -3,7 +3,7 @@
 
 use arithmetic::control::Control;
 use evaluator::{
-    expression::{AnswerRules, answer},
+    expression::{AnswerRules, answer_knowing},
     scan::{CpuOnly, ScanProgress, scan_task},
 };
 use job::{
@@ -31,7 +31,11 @@ fn outcome(task: Task, answers: Version) -> Outcome {
     let rules = AnswerRules { answers, ..AnswerRules::newest(100) };
     match task {
         Task::Expressions(batch) => Outcome::Answers(
-            batch.expressions.iter().map(|text| answer(text, rules, &control).unwrap()).collect(),
+            batch
+                .expressions
+                .iter()
+                .map(|text| answer_knowing(text, rules, &batch.known, &control).unwrap())
+                .collect(),
         ),
         Task::Scan(task) => Outcome::Scan(ScannedBlocks(
             scan_task(&task, ScanProgress::default(), &CpuOnly, &mut |_| {}, &control).unwrap(),
@@ -45,10 +49,11 @@ fn ask_in(version: Version, statement: &str) -> (String, String) {
     let plan = Plan::with_version(&job(statement), None, version).unwrap();
     let mut assembler = ResultAssembler::new(&plan);
     let mut value = Vec::new();
-    for index in 0..plan.tasks() {
-        let bytes = outcome(plan.task(index).unwrap(), version).to_bytes();
+    while assembler.has_next_task() {
+        let bytes = outcome(assembler.plan().task(assembler.next_task()).unwrap(), version).to_bytes();
         assembler.push(Some(&Outcome::from_bytes(&bytes, bytes.len()).unwrap()), &mut value).unwrap();
     }
+    assembler.finish(&mut value).unwrap();
     let value = String::from_utf8(value).unwrap();
     let mut columns = value.trim_end().split('\t').map(str::to_owned);
     (columns.next().unwrap(), columns.nth(1).unwrap_or_default())

@@ -4,12 +4,14 @@ use arithmetic::control::Control;
 use evaluator::expression::{AnswerRules, answer};
 use job::{
     answers::Version,
-    expressions::{Answer, BlockEnd, CarriedValue, Message, Point, Refusal, RefusalKind, ScanPasses, Words},
+    expressions::{
+        Answer, BlockEnd, CarriedValue, Message, Point, Refusal, RefusalKind, ScanPasses, ScanRequest, Words,
+    },
 };
 
 use crate::shared_lines::{Cluster, evaluate, request, short_request};
 
-const QUICK: Cluster = Cluster { task_positions: 1 << 20, is_thorough: false };
+const QUICK: Cluster = Cluster { task_positions: 1 << 19, is_thorough: false };
 
 const DEFINITIONS: &str =
     "let c = 3: let mertens(x) = sum(k in 1..=x: moebius(k)): let zeta_to(x, s) = sum(k in 1..=x: 1/k^s): ";
@@ -197,6 +199,20 @@ fn terms_that_are_no_integers_keep_all_compared_digits() {
 }
 
 #[test]
+fn a_running_sum_that_starts_too_far_away_is_refused_only_where_it_is_read() {
+    for header in ["n in 10^20..=10^20 + 40", "m in 1..=2, n in 10^20..=10^20 + 40"] {
+        let text = format!("for {header}: n < 10^20 + 30 or sum(k in 1..=n: k) > 0");
+        let end = Cluster { task_positions: 7, is_thorough: true }
+            .blocks(&text, &request(&text))
+            .pop()
+            .unwrap()
+            .end;
+        let Some(BlockEnd::Refused(point, refusal)) = end else { panic!("{text} ends with {end:?}") };
+        assert_eq!((point.last(), refusal.kind), (Some(&(10_i128.pow(20) + 30)), RefusalKind::Work));
+    }
+}
+
+#[test]
 fn a_long_sum_of_fractions_goes_on_as_an_enclosure() {
     let text = "find n in 1..=400: floor(sum(k in 1..=n: 1 + 1/(2^999 + k))) != n";
     let blocks = Cluster { task_positions: 250, is_thorough: false }.blocks(text, &request(text));
@@ -246,10 +262,9 @@ fn a_request_has_the_sides_and_the_passes_of_its_statement() {
 #[test]
 fn a_long_reducer_is_shared_wherever_it_stands() {
     for (text, expected, scans) in [
-        ("2 * first(n in 1..: n^2 > 10^13)", "6324556", 1),
-        ("let f(x) = first(n in 1..: n > x): f(3 * 10^6) + f(4 * 10^6) - f(3 * 10^6)", "4000001", 2),
-        ("let x = 10^6 * pi: if(x > 0, first(n in 1..: n > floor(x) or n < 0), 0) > 0", "true", 1),
-        ("sum(j in 1..=2: first(n in 1..: n > 3 * 10^6 + j))", "6000005", 2),
+        ("if(1 < 2, 2 * first(n in 1..: n^2 > 10^12), 0)", "2000002", 1),
+        ("let f(x) = first(n in 1..: n > x): f(10^6) + f(2 * 10^6) - f(10^6)", "2000001", 2),
+        ("sum(j in 1..=2: first(n in 1..: n > 10^6 + j))", "2000005", 2),
     ] {
         let (answer, taken) = QUICK.answer(text);
         assert_eq!((answer.to_string().as_str(), taken), (expected, scans), "{text}");
@@ -266,11 +281,11 @@ fn a_long_reducer_is_shared_wherever_it_stands() {
 
 #[test]
 fn a_search_takes_the_scans_of_its_leading_lets_first() {
-    let text = "let m = first(n in 1..: n > 3 * 10^6): find k in m..=m + 3: k % 2 == 0";
+    let text = "let m = first(n in 1..: n > 10^6): find k in m..=m + 3: k % 2 == 0";
     let known = QUICK.known(text, &request(text));
     let Answer::Needs(whole) = evaluate(text, &[known]) else { panic!("the `find` is requested next") };
     let hits: Vec<_> = QUICK.blocks(text, &whole).into_iter().flat_map(|block| block.listed).collect();
-    assert_eq!(hits, [[3_000_002], [3_000_004]]);
+    assert_eq!(hits, [[1_000_002], [1_000_004]]);
 }
 
 #[test]
@@ -303,4 +318,29 @@ fn hits_that_rest_on_probable_primes_are_listed_apart() {
     };
     assert_eq!(found("is_prime(p)"), (vec![vec![67], vec![427]], 2));
     assert_eq!(found("not is_prime(p)"), (vec![], 2));
+}
+
+#[test]
+fn a_known_scan_serves_only_the_values_that_it_has_captured() {
+    let text = |argument: &str| format!("let f(x) = sum(n in 1..=10^10: n * x): f({argument}) == 6 * pi");
+    let short = ScanRequest { sides: vec![(1, 3)], ..request(&text("pi")) };
+    let known = [QUICK.known(&text("pi"), &short)];
+    assert_eq!(evaluate(&text("pi"), &known).to_string(), "agrees to 30 digits");
+    assert!(matches!(evaluate(&text("pi + 10^-100"), &known), Answer::Needs(_)));
+}
+
+#[test]
+fn a_reducer_is_requested_if_the_budget_runs_out_after_it() {
+    // Each of these powers is charged much more than it takes.
+    let sum = "sum(n in 1..=20: powmod(0, 2^999 + n, 2^4000 + 1))";
+    assert_eq!(evaluate(sum, &[]).to_string(), "0");
+    assert_eq!(request(&format!("{sum} + prime_pi(10^14)")).sides, [(1, 20)]);
+}
+
+#[test]
+fn a_compared_count_with_a_probable_prime_is_not_refused() {
+    let count = "count(n in [67, 68]: is_prime(10^150 + n))";
+    assert_eq!(QUICK.answer(&format!("{count} == 1")).0.to_string(), "probably prime");
+    assert_eq!(request(count).header, None);
+    assert!(matches!(evaluate(&format!("{count} + 1"), &[]), Answer::Refused(_)));
 }

@@ -12,7 +12,7 @@ use super::{
     scopes::{SlotUses, form_parts},
 };
 use crate::{
-    Dialect, Expression, Form, Header, Number, ParseError, PostfixStep, Reducer, Statement,
+    Dialect, Expression, Form, Header, LogicFormula, Number, ParseError, PostfixStep, Reducer, Statement,
     grammar::scope::NameScope,
     parts::with_inner,
     running::run_in,
@@ -163,6 +163,21 @@ impl ScanSource {
         self.sites().into_iter().find(|site| std::ptr::eq(site.header, header))
     }
 
+    /// Returns whether the reducer is a whole side of the only comparison after the leading `let`s.
+    #[must_use]
+    pub fn is_compared(&self, site: &ReducerSite<'_>) -> bool {
+        let (Statement::Plain(_), Some(rest)) = (&self.statement, self.outermost().pop()) else {
+            return false;
+        };
+        let [LogicFormula::Compare { left, right, .. }] = *rest.formulas() else { return false };
+        [left, right].into_iter().any(|side| match rest.term(side) {
+            [PostfixStep::Form(form)] => {
+                matches!(&**form, Form::Reduce { header, .. } if std::ptr::eq(header, site.header))
+            }
+            _ => false,
+        })
+    }
+
     /// Returns the earlier slots that the leading `let` in `slot` reads.
     #[must_use]
     pub fn slots_used_by_constant(&self, slot: usize) -> BTreeSet<usize> {
@@ -179,20 +194,16 @@ impl ScanSource {
     /// `None` if there is no such scan, or if `captured` does not fit it.
     #[must_use]
     pub fn scan(&self, header: Option<usize>, captured: &[Captured]) -> Option<Scan> {
-        let scan = match (header, &self.statement) {
-            (None, Statement::Scan(scan)) => {
-                let constants =
-                    self.captured_constants(captured, self.constants.len(), self.constants.len())?;
-                Scan { constants, box_sides: Vec::new(), ..(**scan).clone() }
-            }
-            _ => {
-                let site = match header {
-                    Some(number) => self.sites().into_iter().find(|site| site.number == number)?,
-                    None => self.whole_reducer().filter(|site| site.reducer == Reducer::Count)?,
-                };
-                let constants = self.captured_constants(captured, site.scope, site.leading)?;
-                Scan::of_reducer(constants, site.reducer, site.header, site.body, Dialect::Searches)?
-            }
+        let scan = if let (None, Statement::Scan(scan)) = (header, &self.statement) {
+            let constants = self.captured_constants(captured, self.constants.len(), self.constants.len())?;
+            Scan { constants, box_sides: Vec::new(), ..(**scan).clone() }
+        } else {
+            let site = match header {
+                Some(number) => self.sites().into_iter().find(|site| site.number == number)?,
+                None => self.whole_reducer().filter(|site| site.reducer == Reducer::Count)?,
+            };
+            let constants = self.captured_constants(captured, site.scope, site.leading)?;
+            Scan::of_reducer(constants, site.reducer, site.header, site.body, Dialect::Searches)?
         };
         Some(scan.with_running_sums())
     }

@@ -5,4 +5,5 @@ mod forms;
 mod parsing;
 mod scans;
 mod searches;
+mod sharing;
 mod typed;

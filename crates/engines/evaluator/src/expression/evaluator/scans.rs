@@ -2,7 +2,7 @@
 //! passes over a reducer whose scan is known.
 
 use expression::Slot;
-use job::expressions::{Refusal, RefusalKind, ScanRequest};
+use job::expressions::{Answer, Refusal, RefusalKind};
 
 use super::Evaluator;
 use crate::expression::{
@@ -45,17 +45,17 @@ impl<'a> Evaluator<'a> {
         self.requests.as_deref()
     }
 
-    /// Returns the scan that takes the place of a refusal, if there is one.
-    pub(in crate::expression) fn request_after(
+    /// Returns the answer that takes the place of a refusal, if there is one. That is mostly a request.
+    pub(in crate::expression) fn answer_instead(
         &mut self,
         refusal: &Refusal,
-    ) -> Result<Option<ScanRequest>, EvalStop> {
+    ) -> Result<Option<Answer>, EvalStop> {
         let is_out_of_work =
             refusal.kind == RefusalKind::Work && self.arithmetic.work.denied_charge().is_some();
         let interruption =
             if is_out_of_work { Interruption::OutOfWork } else { Interruption::Refused(refusal) };
         let Some((requests, state)) = self.line() else { return Ok(None) };
-        requests.request(&state, interruption)
+        requests.answer_instead(&state, interruption)
     }
 
     fn line(&mut self) -> Option<(&mut LineRequests<'a>, LineState<'_>)> {
@@ -75,6 +75,12 @@ impl<'a> Evaluator<'a> {
         self.arithmetic.work.charge(known.units)?;
         self.end_loop(EndedLoop { result: known.result, turns: known.checksum })?;
         Ok(Some(known.end))
+    }
+
+    /// Is called before a reducer ends.
+    #[inline(never)]
+    pub(super) fn note_ending_reducer(&mut self) -> Result<(), EvalStop> {
+        self.line().map_or(Ok(()), |(requests, state)| requests.end_reducer(&state))
     }
 
     /// Stops the evaluation if an open reducer is clearly worth a scan.

@@ -4,6 +4,7 @@
 //! only if it would not fit the budget:
 //!
 //! - when the budget runs out in it, or its length alone shows that it will;
+//! - when the budget runs out after it, and it is the outermost reducer that has taken the most;
 //! - when a sample shows that clearly, for a reducer of at least 2^20 points;
 //! - after a short try, for a `first`, `exists` or `all` of at least 2^14 points without `with`, and for a reducer with
 //!   running sums of integers.
@@ -19,7 +20,9 @@ use std::collections::BTreeMap;
 
 use arithmetic::control::Control;
 use expression::{Passes, Reducer, ReducerSite, Scan, ScanSource, Statement};
-use job::expressions::{AnswerNote, KnownScan, Message, Refusal, ScanRequest, ScanValue, Words};
+use job::expressions::{
+    Answer, AnswerNote, Checksum, KnownScan, Message, Refusal, ScanRequest, ScanValue, Words,
+};
 use wire::{
     codec,
     limits::{LINE_REQUESTS_MAX, OUTCOME_OVERHEAD_BYTES_MAX, TASK_BYTES_MAX},
@@ -59,6 +62,10 @@ pub(super) struct LineRequests<'a> {
     /// Whether each known scan has been used.
     used: Vec<bool>,
     early: Option<ScanRequest>,
+    /// The request for the outermost reducer that has ended after the most work, and that work.
+    costliest: Option<(ScanRequest, u64)>,
+    /// The answer to a comparison of a `count` whose known scan has unsettled points.
+    unsettled: Option<Answer>,
 }
 
 struct PlacedReducer<'a> {
@@ -79,6 +86,13 @@ pub(super) struct LineState<'e> {
     pub(super) loops: &'e OpenLoops,
     pub(super) variables: &'e Variables<'e>,
     pub(super) work: &'e WorkBudget<'e>,
+}
+
+impl LineState<'_> {
+    /// Returns the work from which a reducer is to blame for the end of the budget.
+    fn blamed_units(&self) -> u64 {
+        self.work.spent().saturating_add(self.work.remaining()) / BLAMED_SHARES
+    }
 }
 
 /// Why an evaluation has stopped.
@@ -135,6 +149,8 @@ impl<'a> LineRequests<'a> {
             begun: Vec::new(),
             used,
             early: None,
+            costliest: None,
+            unsettled: None,
         }
     }
 
@@ -164,6 +180,12 @@ impl<'a> LineRequests<'a> {
                 && captures.cover(&known.request.captured, &placed.site, &values)?
             {
                 *used = true;
+                if let Some(points) = known.unsettled.as_ref().filter(|_| known.end.is_none())
+                    && is_compared_count(self.source, &placed.site)
+                {
+                    let checksum = Checksum(u128::from(known.checksum).to_le_bytes());
+                    self.unsettled = Some(points.reason.answer(self.rules.digits(), checksum));
+                }
                 let result = known::result(known, placed.site.reducer, self.rules)?;
                 let units = KNOWN_UNITS
                     + linear_units(8 * known.value.as_ref().map_or(0, |value| value.bytes() as u64));
@@ -171,6 +193,33 @@ impl<'a> LineRequests<'a> {
             }
         }
         Ok(None)
+    }
+
+    /// Notes that the innermost reducer has taken its last point.
+    pub(super) fn end_reducer(&mut self, state: &LineState<'_>) -> Result<(), EvalStop> {
+        let Some(begun) =
+            self.begun.first().filter(|_| state.loops.reducer_count() == 1 && !state.loops.has_iteration())
+        else {
+            return Ok(());
+        };
+        let spent = state.work.spent() - begun.spent_before;
+        let least = self.costliest.as_ref().map_or(state.blamed_units(), |(_, units)| *units);
+        if spent > least
+            && self.has_room()
+            && state.loops.reducer_progress().iter().any(|progress| progress.turns > 1)
+            && let Some(placed) = self.reducers.get(&begun.address)
+            && let Some(request) = self.reducer_request(state, &placed.site, *begun, &|_| true)?
+        {
+            self.costliest = Some((request, spent));
+        }
+        Ok(())
+    }
+
+    /// Returns whether the line may request a further scan.
+    fn has_room(&self) -> bool {
+        let known_bytes: usize =
+            self.known.iter().filter_map(|known| known.value.as_ref()).map(ScanValue::bytes).sum();
+        self.known.len() < LINE_REQUESTS_MAX && known_bytes <= TASK_BYTES_MAX / 2
     }
 
     /// Adds the notes of the known scans that the evaluation has used.
@@ -186,9 +235,7 @@ impl<'a> LineRequests<'a> {
 
     /// Returns the running reducer that a scan should replace.
     fn candidate(&self, state: &LineState<'_>) -> Option<Candidate<'a>> {
-        let known_bytes: usize =
-            self.known.iter().filter_map(|known| known.value.as_ref()).map(ScanValue::bytes).sum();
-        if self.known.len() >= LINE_REQUESTS_MAX || known_bytes > TASK_BYTES_MAX / 2 {
+        if !self.has_room() {
             return None;
         }
         let running = state.loops.reducer_progress();
@@ -230,43 +277,57 @@ impl<'a> LineRequests<'a> {
                     || (is_long
                         && (scan.header.recurrence.is_none() || !candidate.site.reducer.stops_early()))
             };
-            self.early = self.reducer_request(state, &candidate, &is_wanted)?.filter(keeps_precision);
+            self.early = self
+                .reducer_request(state, &candidate.site, candidate.begun, &is_wanted)?
+                .filter(keeps_precision);
         }
         Ok(self.early.is_some())
     }
 
-    /// Returns the request with which a stopped evaluation is answered, if there is one.
-    pub(super) fn request(
+    /// Returns the answer that takes the place of a refusal, if there is one.
+    pub(super) fn answer_instead(
         &mut self,
         state: &LineState<'_>,
         interruption: Interruption<'_>,
-    ) -> Result<Option<ScanRequest>, EvalStop> {
-        match interruption {
-            _ if self.early.is_some() => Ok(self.early.take()),
+    ) -> Result<Option<Answer>, EvalStop> {
+        let request = match interruption {
+            _ if self.unsettled.is_some() => return Ok(self.unsettled.take()),
+            _ if self.early.is_some() => self.early.take(),
             Interruption::OutOfWork => {
-                let limit = state.work.spent().saturating_add(state.work.remaining());
-                let candidate = self
+                let running = match self
                     .candidate(state)
-                    .filter(|candidate| candidate.estimated_units >= limit / BLAMED_SHARES);
-                candidate.map_or(Ok(None), |candidate| self.reducer_request(state, &candidate, &|_| true))
+                    .filter(|candidate| candidate.estimated_units >= state.blamed_units())
+                {
+                    Some(candidate) => {
+                        self.reducer_request(state, &candidate.site, candidate.begun, &|_| true)?
+                    }
+                    None => None,
+                };
+                // More budget would not help a range that cannot finish.
+                running.or(self
+                    .costliest
+                    .take()
+                    .filter(|_| !state.loops.cannot_finish())
+                    .map(|(request, _)| request))
             }
-            // The scan of a whole `count` tells its proven part.
+            // The scan of a whole or a compared `count` tells how far it is settled.
             Interruption::Refused(refusal)
-                if is_unsettled_count(refusal) && state.loops.reducer_count() == 1 =>
+                if is_unsettled_count(refusal) && state.loops.reducer_count() == 1 && self.has_room() =>
             {
-                let whole = self
+                let outermost = self
                     .begun
                     .first()
                     .and_then(|begun| Some((*begun, self.reducers.get(&begun.address)?.site)));
-                let Some((begun, site)) = whole.filter(|(_, site)| self.is_whole_count(site)) else {
-                    return Ok(None);
-                };
-                let candidate =
-                    Candidate { site, begun, progress: ReducerProgress::default(), estimated_units: 0 };
-                self.reducer_request(state, &candidate, &|_| true)
+                match outermost
+                    .filter(|(_, site)| self.is_whole_count(site) || is_compared_count(self.source, site))
+                {
+                    Some((begun, site)) => self.reducer_request(state, &site, begun, &|_| true)?,
+                    None => None,
+                }
             }
-            Interruption::Refused(_) => Ok(None),
-        }
+            Interruption::Refused(_) => None,
+        };
+        Ok(request.map(|request| Answer::Needs(Box::new(request))))
     }
 
     fn is_whole_count(&self, site: &ReducerSite<'_>) -> bool {
@@ -277,11 +338,11 @@ impl<'a> LineRequests<'a> {
     fn reducer_request(
         &self,
         state: &LineState<'_>,
-        candidate: &Candidate<'_>,
+        site: &ReducerSite<'_>,
+        begun: BegunReducer,
         is_wanted: &dyn Fn(&Scan) -> bool,
     ) -> Result<Option<ScanRequest>, EvalStop> {
-        let site = &candidate.site;
-        let values = state.variables.values_at(candidate.begun.bindings, site.scope);
+        let values = state.variables.values_at(begun.bindings, site.scope);
         let Some(captured) = self.captures().of(site.used_slots(), site.leading, &values)? else {
             return Ok(None);
         };
@@ -309,6 +370,11 @@ impl<'a> LineRequests<'a> {
         let request = sides::plan(scan, None, captured, self.rules, self.control)?.request;
         if fits_answer(&request) { Ok(request) } else { Err(captures::too_many()) }
     }
+}
+
+/// Returns whether the reducer is a `count` that is a whole side of the statement's only comparison.
+fn is_compared_count(source: &ScanSource, site: &ReducerSite<'_>) -> bool {
+    site.reducer == Reducer::Count && source.is_compared(site)
 }
 
 fn is_of_site(known: &KnownScan, site: &ReducerSite<'_>) -> bool {

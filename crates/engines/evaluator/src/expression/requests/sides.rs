@@ -2,7 +2,7 @@
 //!
 //! A range whose bounds use no variable of the header is a side. Behind a small box, a long dependent range gets its
 //! *hull* as a side, which holds its values at every position of that box. The variable of running sums gets a hull that
-//! begins with their first term.
+//! begins with their first term, unless that is too far away. Such a sum is refused at the points that read it.
 
 use std::ops::RangeInclusive;
 
@@ -23,6 +23,8 @@ const HULL_POSITIONS_MAX: u128 = 256;
 const HULL_VALUES_MIN: u128 = 1 << 12;
 /// A box with a hull has at most so many positions for each value that the header reaches.
 const HULL_WASTE_MAX: u128 = 64;
+/// The most terms that running sums add before the first point.
+const LEAD_IN_MAX: u128 = 1 << 44;
 /// The most positions of a box whose first side has an end.
 const POSITIONS_MAX: u128 = 1 << 64;
 /// A reducer that needs more work than this, times the factor of work, stays refused. That is weeks of one core.
@@ -131,9 +133,9 @@ impl BoxPlan {
 
     fn add_first_side(&mut self, scan: &Scan, side: RangeInclusive<i128>) {
         let (mut first, mut last) = side.into_inner();
-        if let Some(running) =
-            scan.running.as_ref().filter(|running| running.variable == 0 && running.start() < first)
-        {
+        if let Some(running) = scan.running.as_ref().filter(|running| {
+            running.variable == 0 && running.start() < first && first.abs_diff(running.start()) <= LEAD_IN_MAX
+        }) {
             self.lead_in = first.abs_diff(running.start());
             self.hulls = 1;
             first = running.start();
@@ -142,7 +144,7 @@ impl BoxPlan {
         self.is_open = has_no_end || last.abs_diff(first) > u128::from(OPEN_SIDE_SPAN);
         if self.is_open {
             last = first.saturating_add(OPEN_SIDE_SPAN.into());
-            self.has_refusal |= last == i128::MAX || self.lead_in > u128::from(OPEN_SIDE_SPAN);
+            self.has_refusal |= last == i128::MAX;
         }
         self.sides.push(first..=last);
     }
