@@ -186,7 +186,7 @@ fn a_scan_of_integers_has_a_kernel() {
 
 #[test]
 fn a_search_has_a_kernel_or_says_why_not() {
-    let powers = vec!["2^n % 7"; 5].join(" + ");
+    let powers = ["2^n % 7"; 5].join(" + ");
     for (text, obstacle) in [
         ("first(n in 1..: is_power(omega(n) + iroot(n, 3), 5) == ((2^n + fib(n)) % n^2 == 1))", None),
         ("for p in 1..10^6 if is_prime(p), k in 1..9: all(d in digits(p * k): d != kronecker(k, p))", None),

@@ -89,41 +89,47 @@ impl ShaderWriter {
     pub(super) fn adjacent_prime(
         &mut self,
         a: &ShaderInteger,
-        side: PrimeSide,
+        direction: PrimeSide,
         site: Option<SievedSite>,
     ) -> ShaderInteger {
-        let a = if side == PrimeSide::Above {
+        let a = if direction == PrimeSide::Above {
             let a = self.maximum(a, &ShaderInteger::constant(1));
             self.require(&a, &IntegerBounds::new(1, WORD_PRIME_MAX - 1))
         } else {
             self.require(a, &IntegerBounds::new(3, u64::MAX))
         };
-        let reach = if side == PrimeSide::Above { 2_u32 } else { 1 };
+        let reach = if direction == PrimeSide::Above { 2_u32 } else { 1 };
         let bounds = IntegerBounds::new(2, Integer::from(&a.bounds.max * reach).min(WORD_PRIME_MAX.into()));
-        let Some(site) = site else { return self.search_prime(&a, side, bounds) };
-        let gap = format!("sieved_gap({}, {})", site_arguments(site), side == PrimeSide::Above);
+        let Some(site) = site else { return self.search_prime(&a, direction, bounds) };
+        let gap = format!("sieved_gap({}, {})", site_arguments(site), direction == PrimeSide::Above);
         let gap = self.define(&gap, u32::MAX);
-        let sieved = self.moved(&a, side, &ShaderInteger::of_limb(gap));
+        let sieved = self.moved(&a, direction, &ShaderInteger::of_limb(gap));
         let prime = self.variable_with(bounds.clone(), &sieved);
         let is_unknown = self.limb_equal(gap, Limb::ZERO);
         self.begin_if(is_unknown);
-        let found = self.search_prime(&a, side, bounds);
+        let found = self.search_prime(&a, direction, bounds);
         self.store(&prime, &found);
         self.end_block();
         self.load(&prime)
     }
 
-    fn moved(&mut self, a: &ShaderInteger, side: PrimeSide, distance: &ShaderInteger) -> ShaderInteger {
-        if side == PrimeSide::Above { self.add(a, distance) } else { self.subtract(a, distance) }
+    fn moved(&mut self, a: &ShaderInteger, direction: PrimeSide, distance: &ShaderInteger) -> ShaderInteger {
+        if direction == PrimeSide::Above { self.add(a, distance) } else { self.subtract(a, distance) }
     }
 
     /// Tries the odd numbers on one side of `a`, unless the prime is 2.
-    fn search_prime(&mut self, a: &ShaderInteger, side: PrimeSide, bounds: IntegerBounds) -> ShaderInteger {
+    fn search_prime(
+        &mut self,
+        a: &ShaderInteger,
+        direction: PrimeSide,
+        bounds: IntegerBounds,
+    ) -> ShaderInteger {
         let two = ShaderInteger::constant(2);
         let parity = self.low_bits(a, 1);
         let distance = self.add(&parity, &ShaderInteger::constant(1));
-        let odd = self.moved(a, side, &distance);
-        let gives_two = self.equal(a, &ShaderInteger::constant(if side == PrimeSide::Above { 1 } else { 3 }));
+        let odd = self.moved(a, direction, &distance);
+        let gives_two =
+            self.equal(a, &ShaderInteger::constant(if direction == PrimeSide::Above { 1 } else { 3 }));
         let first = self.select(gives_two, &two, &odd);
         let candidate = self.variable_with(bounds, &first);
         self.begin_loop();
@@ -131,7 +137,7 @@ impl ShaderWriter {
         let is_prime = self.is_prime(&tried);
         let is_composite = self.not(is_prime);
         self.continue_if(is_composite, 0);
-        let next = self.moved(&tried, side, &two);
+        let next = self.moved(&tried, direction, &two);
         self.store(&candidate, &next);
         self.end_block();
         self.load(&candidate)
