@@ -341,7 +341,7 @@ impl RangeBench<'_> {
 
     fn searches_on_lavapipe(&self) -> BenchResult<()> {
         for (name, text, bound, ratio_max) in
-            [("twin primes", TWIN_PRIMES, 3e7, 0.05), ("Collatz", DESCENT, 1e8, 0.5)]
+            [("twin primes", TWIN_PRIMES, 6e7, 0.05), ("Collatz", DESCENT, 1e8, 0.5)]
         {
             let title = format!("{name} from 10^12, lavapipe, against the baseline");
             if !self.wants_on_lavapipe(&title) {

@@ -77,7 +77,7 @@ impl LaneCode {
     /// if it has no sieve.
     pub(crate) fn sieved_points(&self) -> Option<RangeInclusive<u32>> {
         let code = self.code.as_ref().filter(|code| !code.sieved_calls.is_empty())?;
-        Some(if code.gate.is_some() { 1 << 21..=1 << 23 } else { 1 << 16..=1 << 20 })
+        Some(if code.gate.is_some() { 1 << 22..=1 << 23 } else { 1 << 16..=1 << 20 })
     }
 
     /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^24 points together, all

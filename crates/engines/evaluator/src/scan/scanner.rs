@@ -126,8 +126,11 @@ impl ScanTuning {
     fn pace(&mut self, elapsed: Duration, was_full: bool) {
         let least = if self.tiers.routines.is_empty() { FIRST_CHUNK_POINTS } else { LANE_CHUNK_POINTS_MIN };
         if was_full && (elapsed < BATCH_TIME || self.chunk_points < least) {
-            let most = self.tiers.sieved_points().map_or(CHUNK_POINTS_MAX, |points| *points.end());
-            self.chunk_points = (self.chunk_points * 4).min(most);
+            let sieved = self.tiers.sieved_points();
+            // Each chunk pays for the start of its sieve, so few of them should be short.
+            let growth = if sieved.is_some() && 32 * elapsed < BATCH_TIME { 32 } else { 4 };
+            let most = sieved.map_or(CHUNK_POINTS_MAX, |points| *points.end());
+            self.chunk_points = (self.chunk_points * growth).min(most);
         } else if elapsed > 4 * BATCH_TIME && self.chunk_points >= 2 * least {
             self.chunk_points /= 2;
         }

@@ -1,6 +1,6 @@
 //! Generates seeded statements about integers, whose values lie at the edges of every width.
 
-use expression::{ScanSource, sharing_of};
+use expression::{Dialect, ScanSource, sharing_of};
 use job::{
     answers::Version,
     expressions::{RequestedPart, ScanPass, ScanRequest, ScanSummary, ScanTask},
@@ -51,7 +51,12 @@ fn requested(statement: &str) -> Option<RequestedPart> {
 
 /// Returns a task of about `points` points, which a GPU can run if its statement is not too long.
 pub(crate) fn random_task(seed: u64, points: u32) -> ScanTask {
-    let mut writer = StatementWriter { state: seed, variables: Vec::new() };
+    random_task_in(Dialect::Forms, seed, points)
+}
+
+/// Like [`random_task`], with the constructs of `dialect`. Those of searches may have no kernel.
+pub(crate) fn random_task_in(dialect: Dialect, seed: u64, points: u32) -> ScanTask {
+    let mut writer = StatementWriter { state: seed, variables: Vec::new(), has_searches: dialect == Dialect::Searches };
     let two_variables = writer.below(4) == 0;
     let mut task = whole_task(&writer.statement(points, two_variables));
     task.last = u128::from(if two_variables { points / 8 } else { points });
@@ -61,6 +66,7 @@ pub(crate) fn random_task(seed: u64, points: u32) -> ScanTask {
 struct StatementWriter {
     state: u64,
     variables: Vec<String>,
+    has_searches: bool,
 }
 
 impl StatementWriter {
@@ -106,6 +112,12 @@ impl StatementWriter {
 
     fn condition(&mut self, depth: u32) -> String {
         let inner = depth.saturating_sub(1);
+        if self.has_searches && depth > 0 && self.below(4) == 0 {
+            return match self.below(2) {
+                0 => format!("({} {} {})", self.condition(inner), self.pick(&["==", "!="]), self.condition(inner)),
+                _ => format!("is_power({}, {} % 5 + 1)", self.term(inner), self.leaf()),
+            };
+        }
         match self.below(if depth == 0 { 5 } else { 12 }) {
             5 => format!("({} and {})", self.condition(inner), self.condition(inner)),
             6 => format!("({} or {})", self.condition(inner), self.condition(inner)),
@@ -152,6 +164,9 @@ impl StatementWriter {
 
     fn term(&mut self, depth: u32) -> String {
         let Some(inner) = depth.checked_sub(1) else { return self.leaf() };
+        if self.has_searches && self.below(3) == 0 {
+            return self.search_term(inner);
+        }
         match self.below(26) {
             0 => self.leaf(),
             1..=7 => {
@@ -179,6 +194,73 @@ impl StatementWriter {
             20 => self.iteration(inner),
             _ => self.call(inner),
         }
+    }
+
+    fn search_term(&mut self, depth: u32) -> String {
+        match self.below(10) {
+            0 => format!("{}({} + 2)", self.pick(&["omega", "big_omega", "previous_prime"]), self.word(depth)),
+            1 => {
+                let function = self.pick(&["valuation", "ilog", "iroot", "digit_sum", "kronecker"]);
+                format!("{function}(abs({}) + 1, {} % 9 + 2)", self.term(depth), self.leaf())
+            }
+            2 => format!("((-1)^({} % 2^{}))", self.term(depth), self.pick(&EDGE_BITS)),
+            3..=5 => {
+                let operator = self.pick(&["+", "-", "*"]);
+                format!("(({} {operator} {}) % {})", self.growing(depth), self.growing(0), self.divisor(depth))
+            }
+            6 => {
+                let values = format!("digits({}, {} % 20 + 2)", self.term(depth), self.leaf());
+                self.listed(&values, depth)
+            }
+            7 => {
+                let values = format!("[{}, {}, {}]", self.term(depth), self.leaf(), self.leaf());
+                self.listed(&values, depth)
+            }
+            8 => {
+                let first = self.term(depth);
+                self.with_variable(|writer, name| {
+                    format!("first({name} in {first}..: {name} % 5 == 0 or {})", writer.condition(depth))
+                })
+            }
+            _ => {
+                let starts = format!("({}, {})", self.leaf(), self.leaf());
+                let reducer = self.pick(&["last", "sum", "max"]);
+                self.with_variable(|writer, name| {
+                    let header = format!("{name} in 0..=n % 4 + 1{}", writer.pick(&["", " if n + 1 > n"]));
+                    writer.with_variable(|writer, a| {
+                        writer.with_variable(|writer, b| {
+                            let nexts = format!("({}, {})", writer.term(depth), writer.leaf());
+                            format!("{reducer}({header} with ({a}, {b}) = {starts} then {nexts}: {})", writer.term(depth))
+                        })
+                    })
+                })
+            }
+        }
+    }
+
+    /// Returns a part of a dividend.
+    fn growing(&mut self, depth: u32) -> String {
+        match self.below(5) {
+            0 => format!("fib(abs({}))", self.term(depth)),
+            1 => format!("({} % 90)!", self.term(depth)),
+            2 => format!("{}^{}", self.term(depth), 9 + self.below(9)),
+            3 => self.term(depth),
+            _ => format!("{}^abs({})", self.term(depth), self.leaf()),
+        }
+    }
+
+    /// Returns a reducer over `values`, perhaps with a guard and a further variable.
+    fn listed(&mut self, values: &str, depth: u32) -> String {
+        let reducer = self.pick(&["sum", "sum", "last", "min"]);
+        self.with_variable(|writer, name| {
+            if reducer != "sum" || writer.below(2) == 0 {
+                return format!("{reducer}({name} in {values}: {})", writer.term(depth));
+            }
+            let guard = writer.condition(0);
+            writer.with_variable(|writer, inner| {
+                format!("sum({name} in {values} if {guard}, {inner} in 0..{name} % 3: {})", writer.term(depth))
+            })
+        })
     }
 
     fn call(&mut self, depth: u32) -> String {

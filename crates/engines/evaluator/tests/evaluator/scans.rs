@@ -8,7 +8,7 @@ use evaluator::{
 };
 use job::expressions::{BlockEnd, RefusalKind, ScanTask, ScannedBlock, ScannedBlocks};
 
-use crate::random_statements::{random_task, whole_task};
+use crate::random_statements::{random_task, random_task_in, whole_task};
 
 fn blocks_with(
     task: &ScanTask,
@@ -39,11 +39,11 @@ fn first_routine(statement: &str) -> Routine {
     scan::routines(&task, task.first..=task.last).swap_remove(0)
 }
 
-fn compare_random_statements(seeds: std::ops::Range<u64>) {
+fn compare_random_statements(seeds: std::ops::Range<u64>, task_of: fn(u64, u32) -> ScanTask) {
     let statements = seeds.clone().count();
     let mut telling = 0;
     for seed in seeds {
-        let task = random_task(seed, 40);
+        let task = task_of(seed, 40);
         let has_routine = !scan::routines(&task, task.first..=task.last).is_empty();
         telling += usize::from(checked_block(&task).end.is_none() && has_routine);
     }
@@ -52,13 +52,23 @@ fn compare_random_statements(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn routines_agree_with_exact_arithmetic_on_random_statements() {
-    compare_random_statements(0..3000);
+    compare_random_statements(0..3000, random_task);
+}
+
+fn random_search(seed: u64, points: u32) -> ScanTask {
+    random_task_in(expression::Dialect::Searches, seed, points)
+}
+
+#[test]
+fn routines_agree_with_exact_arithmetic_on_random_searches() {
+    compare_random_statements(0..800, random_search);
 }
 
 #[test]
 #[ignore = "long: a minute"]
 fn routines_agree_with_exact_arithmetic_on_many_random_statements() {
-    compare_random_statements(3000..60_000);
+    compare_random_statements(3000..60_000, random_task);
+    compare_random_statements(800..20_000, random_search);
 }
 
 #[test]
