@@ -79,10 +79,10 @@ impl ScalarLanes<'_> {
             }
             ScalarOperation::IsSquare => self.map(step, |[value]| Some(i128::from(words::is_square(value)))),
             ScalarOperation::IsPower => {
-                self.map(step, |[n, degree]| words::is_power(n, degree).map(i128::from))
+                self.map(step, |[n, degree]| words::is_power(n, degree).map(i128::from));
             }
             ScalarOperation::FibonacciModulo => {
-                self.map(step, |[n, modulus]| words::fibonacci_modulo(n, modulus))
+                self.map(step, |[n, modulus]| words::fibonacci_modulo(n, modulus));
             }
             ScalarOperation::FactorialModulo => self.map(step, |[n, modulus]| {
                 (n <= i128::from(FACTORIAL_ARGUMENT_MAX)).then(|| words::factorial_modulo(n, modulus))?

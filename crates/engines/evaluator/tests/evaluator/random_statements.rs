@@ -56,7 +56,8 @@ pub(crate) fn random_task(seed: u64, points: u32) -> ScanTask {
 
 /// Like [`random_task`], with the constructs of `dialect`. Those of searches may have no kernel.
 pub(crate) fn random_task_in(dialect: Dialect, seed: u64, points: u32) -> ScanTask {
-    let mut writer = StatementWriter { state: seed, variables: Vec::new(), has_searches: dialect == Dialect::Searches };
+    let mut writer =
+        StatementWriter { state: seed, variables: Vec::new(), has_searches: dialect == Dialect::Searches };
     let two_variables = writer.below(4) == 0;
     let mut task = whole_task(&writer.statement(points, two_variables));
     task.last = u128::from(if two_variables { points / 8 } else { points });
@@ -114,7 +115,12 @@ impl StatementWriter {
         let inner = depth.saturating_sub(1);
         if self.has_searches && depth > 0 && self.below(4) == 0 {
             return match self.below(2) {
-                0 => format!("({} {} {})", self.condition(inner), self.pick(&["==", "!="]), self.condition(inner)),
+                0 => format!(
+                    "({} {} {})",
+                    self.condition(inner),
+                    self.pick(&["==", "!="]),
+                    self.condition(inner)
+                ),
                 _ => format!("is_power({}, {} % 5 + 1)", self.term(inner), self.leaf()),
             };
         }
@@ -198,7 +204,9 @@ impl StatementWriter {
 
     fn search_term(&mut self, depth: u32) -> String {
         match self.below(10) {
-            0 => format!("{}({} + 2)", self.pick(&["omega", "big_omega", "previous_prime"]), self.word(depth)),
+            0 => {
+                format!("{}({} + 2)", self.pick(&["omega", "big_omega", "previous_prime"]), self.word(depth))
+            }
             1 => {
                 let function = self.pick(&["valuation", "ilog", "iroot", "digit_sum", "kronecker"]);
                 format!("{function}(abs({}) + 1, {} % 9 + 2)", self.term(depth), self.leaf())
@@ -206,7 +214,12 @@ impl StatementWriter {
             2 => format!("((-1)^({} % 2^{}))", self.term(depth), self.pick(&EDGE_BITS)),
             3..=5 => {
                 let operator = self.pick(&["+", "-", "*"]);
-                format!("(({} {operator} {}) % {})", self.growing(depth), self.growing(0), self.divisor(depth))
+                format!(
+                    "(({} {operator} {}) % {})",
+                    self.growing(depth),
+                    self.growing(0),
+                    self.divisor(depth)
+                )
             }
             6 => {
                 let values = format!("digits({}, {} % 20 + 2)", self.term(depth), self.leaf());
@@ -230,7 +243,10 @@ impl StatementWriter {
                     writer.with_variable(|writer, a| {
                         writer.with_variable(|writer, b| {
                             let nexts = format!("({}, {})", writer.term(depth), writer.leaf());
-                            format!("{reducer}({header} with ({a}, {b}) = {starts} then {nexts}: {})", writer.term(depth))
+                            format!(
+                                "{reducer}({header} with ({a}, {b}) = {starts} then {nexts}: {})",
+                                writer.term(depth)
+                            )
                         })
                     })
                 })
@@ -258,7 +274,10 @@ impl StatementWriter {
             }
             let guard = writer.condition(0);
             writer.with_variable(|writer, inner| {
-                format!("sum({name} in {values} if {guard}, {inner} in 0..{name} % 3: {})", writer.term(depth))
+                format!(
+                    "sum({name} in {values} if {guard}, {inner} in 0..{name} % 3: {})",
+                    writer.term(depth)
+                )
             })
         })
     }

@@ -182,7 +182,7 @@ fn windows_join_without_a_gap() {
     assert_eq!(hits("is_prime(n)", 10_000_000), 664_579);
     assert_eq!(hits("is_prime(10^7 + 1 - n) and is_prime(10^7 + 3 - n)", 10_000_000), 58_980);
     assert_eq!(hits("moebius(n) != 0", 1_000_000), 607_926);
-    assert_eq!(hits("big_omega(10^6 + 1 - n) % 2 == 1", 1_000_000), (1_000_000 + 530) / 2);
+    assert_eq!(hits("big_omega(10^6 + 1 - n) % 2 == 1", 1_000_000), 500_000 + 530 / 2);
     assert_eq!(hits("totient(n) == n - 1", 1_000_000), 78_498);
 }
 

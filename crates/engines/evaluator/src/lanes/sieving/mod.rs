@@ -4,7 +4,6 @@
 //! next blocks. All tests of primality read each other's windows. The lanes that no window answers run one by one.
 #![expect(
     clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
     reason = "an index lies within a window, and an offset within a run"
 )]
 
@@ -210,7 +209,7 @@ impl<'a> BlockSieves<'a> {
         let shift = shift(window);
         call.write(&self.points, |offset| {
             let index = map.at(offset);
-            i64::from(window.has(index >> shift) & (index & shift == 0))
+            i64::from(window.has(index >> shift)) & i64::from(index & shift == 0)
         });
         if window.is_complete {
             call.selected.memory.remove_range(call.unsieved, call.part.lanes.clone());

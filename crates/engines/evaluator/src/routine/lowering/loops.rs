@@ -184,8 +184,8 @@ impl Lowering<'_> {
         inner: &[RangeVariable],
         outer_points: &Integer,
     ) -> Option<()> {
-        let counted = self.counted_values(values, &self.turns_max())?;
-        let CountedValues { first, end, includes_end, .. } = &counted;
+        let source = self.counted_values(values, &self.turns_max())?;
+        let CountedValues { first, end, includes_end, .. } = &source;
         self.count_step(first.bounds.bits().max(end.bounds.bits()))?;
         let is_guessed = first.is_guessed || end.is_guessed;
         let last_max = Integer::from(&end.bounds.max - u32::from(!*includes_end));
@@ -220,11 +220,11 @@ impl Lowering<'_> {
         let outer_units = std::mem::replace(&mut self.units, TURN_UNITS);
         let counter = Bounded::register(register, values, is_guessed);
         self.builder.open();
-        let value = self.value_at(&counted, &counter)?;
+        let value = self.value_at(&source, &counter)?;
         self.slots.push(Some(value));
         self.range_loop(lowered, inner, &points)?;
         self.slots.pop();
-        self.advance_values(&counted)?;
+        self.advance_values(&source)?;
         let next = self.builder.binary(BinaryOperator::Add, &counter, &Bounded::constant(1))?;
         self.builder.assign(register, &next)?;
         let body = self.builder.close();
