@@ -21,7 +21,7 @@ use job::{
 };
 use record::{
     agreed::Agreed,
-    ledger::{Decided, Enrolment, Entry, KeyChanged, LEDGER_VERSION, Record, Submitted},
+    ledger::{Decided, Dropped, Enrolment, Entry, KeyChanged, LEDGER_VERSION, Record, Submitted},
     standing::{QuarantineReason, Quarantined},
     units::{
         RecordedScreening, UnitDissented, UnitQuarantineReason, UnitQuarantined, UnitsScreened, UnitsVoted,
@@ -403,6 +403,7 @@ pub fn entries() -> Vec<Entry> {
     records.push(Record::Readmitted { worker, engine: Engine::Gpu });
     let stage = Stage::Search(SearchStage::Conversion { decimals: 5_000, search_from: Some(2_500) });
     records.push(Record::Extended { job: JobId([1; 16]), stage, tasks: 6 });
+    records.push(Record::Dropped(Dropped { job: JobId([1; 16]), index: 2, end: 6 }));
     records.extend(retired());
     records.extend(about_units(worker));
     records.extend(

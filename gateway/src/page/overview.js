@@ -35,7 +35,7 @@ const JOBS = {
     result: { value: (job) => job.conclusion?.sentence ?? jobHeadline(job).text, show: result },
     accepted: {
       value: ({ progress }) => progress.accepted,
-      show: ({ progress }) => `${progress.accepted.toLocaleString()} of ${progress.tasks.toLocaleString()}`,
+      show: ({ progress }) => `${progress.accepted.toLocaleString()} of ${(progress.tasks - progress.superfluous).toLocaleString()}`,
     },
     disputes: {
       value: ({ progress }) => progress.disputes,

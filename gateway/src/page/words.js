@@ -46,6 +46,6 @@ export function pace(progress, age_ms) {
   if (awaitsBallots(progress)) return "the vote needs more ballots";
   const left_ms = age_ms * (1000 - permille) / permille;
   // The last hundredth may be a single vote that waits.
-  const isGuess = waiting || permille < 10 || permille > 990 || left_ms < 1000;
+  const isGuess = waiting || progress.search?.grows || permille < 10 || permille > 990 || left_ms < 1000;
   return `${Math.floor(permille / 10)} %${isGuess ? "" : `, ${duration(left_ms)} left`}`;
 }

@@ -88,6 +88,8 @@ pub struct SearchProgress {
     pub count: Option<u64>,
     /// The first hits of a `find`, such as `1093` or `(3, 4)`.
     pub hits: Vec<String>,
+    /// Whether the search gets its tasks stage by stage. The job's `permille` then covers only the stages so far.
+    pub grows: bool,
 }
 
 impl SearchProgress {
@@ -305,6 +307,12 @@ impl JobProgress {
             paused: false,
             search: None,
         }
+    }
+
+    /// Returns whether `permille` is known to say nothing about the time left.
+    #[must_use]
+    pub fn is_open_ended(&self) -> bool {
+        self.search.as_ref().is_some_and(|search| search.grows)
     }
 
     /// The number of tasks that have a verdict or need none.

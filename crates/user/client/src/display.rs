@@ -55,6 +55,7 @@ impl Display {
             DisplayMode::Quiet => {}
             DisplayMode::Bar(bar) => {
                 let bar = bar.get_or_insert_with(|| new_bar(progress));
+                set_style(bar, progress);
                 bar.set_position(u64::from(progress.permille));
                 bar.set_message(describe(progress));
                 bar.set_prefix(search_line(progress));
@@ -70,7 +71,9 @@ impl Display {
                 let last_reason = last.as_ref().and_then(|last| last.waiting.as_ref());
                 let has_new_reason = has_open_tasks && progress.waiting.as_ref() != last_reason;
                 if (is_due || has_new_reason) && !progress.state.is_over() {
-                    let left = running.and_then(|since| time_left(since, progress.permille));
+                    let left = running
+                        .filter(|_| !progress.is_open_ended())
+                        .and_then(|since| time_left(since, progress.permille));
                     eprintln!("{}{}{}", describe(progress), left.unwrap_or_default(), search_line(progress));
                     *last = Some(progress.clone());
                     *next_line_at = now + LINE_INTERVAL;
@@ -119,14 +122,20 @@ fn time_left(since: RunningSince, permille: u16) -> Option<String> {
     Some(format!("; {} %, {} left", permille / 10, format_estimate(left.as_millis().try_into().ok()?)))
 }
 
-fn new_bar(progress: &JobProgress) -> ProgressBar {
-    let bar = ProgressBar::new(1000);
-    let style = ProgressStyle::with_template(
-        "{bar:30} {percent:>3}%  {msg}  [{elapsed_precise}, {eta} left]{prefix}",
-    );
-    if let Ok(style) = style {
+fn set_style(bar: &ProgressBar, progress: &JobProgress) {
+    let template = if progress.is_open_ended() {
+        "{msg}  [{elapsed_precise}]{prefix}"
+    } else {
+        "{bar:30} {percent:>3}%  {msg}  [{elapsed_precise}, {eta} left]{prefix}"
+    };
+    if let Ok(style) = ProgressStyle::with_template(template) {
         bar.set_style(style.progress_chars("=> "));
     }
+}
+
+fn new_bar(progress: &JobProgress) -> ProgressBar {
+    let bar = ProgressBar::new(1000);
+    set_style(&bar, progress);
     // Exclude earlier progress from the estimate of the time left.
     bar.set_position(u64::from(progress.permille));
     bar.reset_eta();

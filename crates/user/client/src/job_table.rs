@@ -109,7 +109,7 @@ fn job_line(cells: [impl std::fmt::Display; 9], owner: &str, kind: Option<Conclu
 pub fn left_ms(job: &JobStatus) -> Option<u64> {
     let JobProgress { state, permille, waiting, .. } = &job.progress;
     wire::status::remaining_ms(job.age_ms, *permille)
-        .filter(|_| *state == JobState::Running && waiting.is_none())
+        .filter(|_| *state == JobState::Running && waiting.is_none() && !job.progress.is_open_ended())
 }
 
 /// Formats a duration in its two largest units.

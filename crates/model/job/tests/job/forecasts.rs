@@ -2,17 +2,18 @@
 
 use job::{
     JobSpec,
-    expressions::{StatementForecast, forecasts},
+    expressions::{ExpressionPlan, StatementForecast},
     plan::Plan,
 };
 
-fn plan(lines: &[&str]) -> Plan {
+fn forecasts(lines: &[&str], count: usize) -> (Vec<StatementForecast>, u64) {
     let text = format!("name = 'forecast'\nkind = 'expressions'\n[expressions]\ncheck = {lines:?}\n");
-    Plan::new(&JobSpec::parse(&text).expect("a valid job"), None).expect("valid lines")
+    let plan = Plan::new(&JobSpec::parse(&text).expect("a valid job"), None).expect("valid lines");
+    plan.task_list::<ExpressionPlan>().expect("a job of expressions").forecasts(count)
 }
 
 fn forecast(line: &str) -> StatementForecast {
-    forecasts(&plan(&[line]), 1).0.remove(0)
+    forecasts(&[line], 1).0.remove(0)
 }
 
 #[test]
@@ -26,7 +27,7 @@ fn a_statement_is_told_to_be_shared_sieved_and_run_on_a_gpu_or_else_why_not() {
             "sieved for `is_prime`",
         ),
         ("find n in 1..=10^9: is_prime(n^2 + 1)", (Some(true), false, true), "not linear in n"),
-        ("for n in 1..=10^9: sin(n) < 2", (Some(true), false, false), "not run on a GPU, since "),
+        ("for n in 1..=10^9: sin(n) < 2", (Some(true), false, false), "since no kernel computes `sin`"),
         ("sum(k in 1..=10^5: 1/k)", (None, false, false), "if it proves too long for one worker"),
         ("for n in 1..=10^9: sum(k in 1..=n: moebius(k))^2 <= n", (Some(true), true, false), "in two passes"),
         (
@@ -34,7 +35,7 @@ fn a_statement_is_told_to_be_shared_sieved_and_run_on_a_gpu_or_else_why_not() {
             (Some(true), false, false),
             "one task after another",
         ),
-        ("first(n in 1..: sin(n) > 2)", (None, false, false), "grows by stages"),
+        ("first(n in 1..: n^2 % 1000003 == 2)", (None, false, true), "grows by stages"),
     ] {
         let StatementForecast { shared, sieved, gpu, notes, .. } = forecast(line);
         assert_eq!((shared, sieved, gpu), expected, "{line}: {notes:?}");
@@ -45,7 +46,7 @@ fn a_statement_is_told_to_be_shared_sieved_and_run_on_a_gpu_or_else_why_not() {
 #[test]
 fn the_first_statements_are_numbered_as_in_the_value_and_see_their_definitions() {
     let lines = ["1", "let twin(p) = is_prime(p + 2)", "2", "count(p in 1..=10^9: twin(p))", "3", "4"];
-    let (first, others) = forecasts(&plan(&lines), 3);
+    let (first, others) = forecasts(&lines, 3);
     let told: Vec<_> = first.iter().map(|it| (it.expression, it.statement.as_str(), it.sieved)).collect();
     assert_eq!(told, [(1, "1", false), (2, "2", false), (3, lines[3], true)]);
     assert_eq!(others, 2);

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use job::{
-    expressions::{Expressions, StatementForecast, forecasts},
+    expressions::{ExpressionPlan, Expressions, StatementForecast},
     plan::Plan,
 };
 use serde_json::json;
@@ -16,7 +16,7 @@ const STATEMENTS_SHOWN_MAX: usize = 10;
 
 impl LocalChecks for Expressions {
     fn forecast(&self, plan: &Plan) -> Option<JobForecast> {
-        let (statements, others) = forecasts(plan, STATEMENTS_SHOWN_MAX);
+        let (statements, others) = plan.task_list::<ExpressionPlan>()?.forecasts(STATEMENTS_SHOWN_MAX);
         let mut text = String::new();
         // Writing to a string cannot fail.
         for StatementForecast { expression, statement, notes, .. } in &statements {

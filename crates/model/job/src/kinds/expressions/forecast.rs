@@ -8,7 +8,7 @@ use super::{
     plan::ExpressionPlan,
     split::{SplitUnit, UnitKind},
 };
-use crate::{file::quoted, plan::Plan};
+use crate::file::quoted;
 
 /// How the workers will compute one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -25,23 +25,23 @@ pub struct StatementForecast {
     pub notes: Vec<String>,
 }
 
-/// Returns the forecasts for the first `count` statements of a job of expressions, and the number of the others.
-#[must_use]
-pub fn forecasts(plan: &Plan, count: usize) -> (Vec<StatementForecast>, u64) {
-    let Some(split) = plan.task_list::<ExpressionPlan>().map(|tasks| &tasks.split) else {
-        return (Vec::new(), 0);
-    };
-    let lines = split.units.iter().flat_map(|unit| {
-        let texts = split.written(unit).zip(split.completed(unit));
-        (unit.first_expression + 1..).zip(texts).map(move |(number, texts)| (unit, number, texts))
-    });
-    let first: Vec<_> = lines
-        .take(count)
-        .map(|(unit, number, (written, completed))| forecast(unit, number, written, &completed.statement))
-        .collect();
-    let all = split.units.last().map_or(0, |last| last.first_expression + last.expressions());
-    let others = u64::from(all).saturating_sub(first.len() as u64);
-    (first, others)
+impl ExpressionPlan {
+    /// Returns the forecasts for the first `count` statements, and the number of the others.
+    #[must_use]
+    pub fn forecasts(&self, count: usize) -> (Vec<StatementForecast>, u64) {
+        let split = &self.split;
+        let lines = split.units.iter().flat_map(|unit| {
+            let texts = split.written(unit).zip(split.completed(unit));
+            (unit.first_expression + 1..).zip(texts).map(move |(number, texts)| (unit, number, texts))
+        });
+        let first: Vec<_> = lines
+            .take(count)
+            .map(|(unit, number, (written, completed))| forecast(unit, number, written, &completed.statement))
+            .collect();
+        let all = split.units.last().map_or(0, |last| last.first_expression + last.expressions());
+        let others = u64::from(all).saturating_sub(first.len() as u64);
+        (first, others)
+    }
 }
 
 /// `completed` is the statement with the definitions that it uses.
@@ -65,7 +65,7 @@ fn forecast(unit: &SplitUnit, expression: u32, written: &str, completed: &str) -
     forecast.shared = scans.iter().any(|expected| expected.is_certain).then_some(true);
     for expected in &scans {
         let sieving = sieving(&expected.scan);
-        let obstacle = (!expected.scan.has_kernel()).then_some("no kernel computes it");
+        let obstacle = expected.scan.kernel_obstacle();
         forecast.sieved |= matches!(sieving, Sieving::Sieved(_));
         forecast.gpu |= obstacle.is_none();
         let gpu = obstacle.map_or_else(
@@ -104,9 +104,12 @@ fn sharing(expected: &ExpectedScan, unit: &SplitUnit) -> String {
         }
         (false, _, Passes::InOrder) => "run one task after another, since its running sums are no integers",
     };
-    let growth = if expected.is_open { "; it grows by stages until it is decided" } else { "" };
-    let condition = if expected.is_certain { "" } else { ", if it proves too long for one worker" };
-    format!("{how}{condition}{growth}")
+    let extent = match (expected.is_open, expected.is_certain) {
+        (true, _) => "; it grows by stages until it is decided",
+        (false, false) => ", if it proves too long for one worker",
+        (false, true) => "",
+    };
+    format!("{how}{extent}")
 }
 
 /// Includes the terms of the running sums.

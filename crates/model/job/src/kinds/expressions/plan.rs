@@ -24,8 +24,9 @@ use crate::{
     },
 };
 
+/// The tasks of a job of expressions, before any stage.
 #[derive(Debug)]
-pub(super) struct ExpressionPlan {
+pub struct ExpressionPlan {
     work: Expressions,
     pub(super) split: Arc<ExpressionSplit>,
 }

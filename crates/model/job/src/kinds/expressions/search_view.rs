@@ -8,7 +8,12 @@ use wire::{
     status::SearchProgress,
 };
 
-use super::{point_names, scan_request::ScanRequest, scan_task::ScanTask, scanned::ScannedBlock};
+use super::{
+    point_names,
+    scan_request::{ScanPasses, ScanRequest},
+    scan_task::ScanTask,
+    scanned::ScannedBlock,
+};
 use crate::{
     file::quoted,
     kinds::{Outcome, Task},
@@ -83,6 +88,8 @@ impl FollowedSearch {
             settled: None,
             count: matches!(scan.goal, Goal::Find | Goal::Count).then_some(0),
             hits: Vec::new(),
+            grows: request_of(task)
+                .is_some_and(|request| request.is_open || request.summary.passes != ScanPasses::Independent),
         };
         Self { task: task.clone(), progress, has_gap: false, lists_all: scan.goal == Goal::Find }
     }
