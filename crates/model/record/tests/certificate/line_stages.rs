@@ -24,7 +24,7 @@ use record::{
 };
 use wire::{
     codec,
-    limits::{STAGE_BYTES_MAX, STEP_BYTES_MAX},
+    limits::{LINE_STAGES_MAX, STAGE_BYTES_MAX, STEP_BYTES_MAX},
     status::JobState,
 };
 
@@ -41,7 +41,7 @@ const OPEN_FIND: &str = "find n in 1..: is_prime(n)";
 const OPEN_ALL: &str = "all(n in 1..: n < 5000)";
 const TWO_SUMS: &str = "sum(n in 1..=10^4: 1/n) + sum(n in 1..=10^4: n)";
 
-/// Every invented range begins at 1, and a closed one ends here.
+/// Every invented range begins at 1, and a closed one ends here unless it is far longer.
 const LAST_VALUE: i128 = 10_000;
 /// The invented hits and counterexamples are the multiples of this.
 const HIT: i128 = 5000;
@@ -162,13 +162,9 @@ fn answer(text: &str, batch: &Batch) -> Answer {
         };
     };
     let is_open = text.contains("..:");
-    let last = if is_open {
-        1 + i128::from(OPEN_SIDE_SPAN)
-    } else if text.contains("10^30") {
-        1 << 100
-    } else {
-        LAST_VALUE
-    };
+    let long_end = [30, 17].into_iter().find(|digits| text.contains(&format!("=10^{digits}")));
+    let closed_end = long_end.map_or(LAST_VALUE, |digits| 10_i128.pow(digits));
+    let last = if is_open { 1 + i128::from(OPEN_SIDE_SPAN) } else { closed_end };
     let scan = ScanRequest::scan_without_sides(&source, header, &[]).expect("a scan");
     let summary = ScanSummary::of(&scan.with_sides(vec![1..=last], 0).expect("a box"));
     Answer::Needs(Box::new(ScanRequest {
@@ -387,8 +383,7 @@ fn an_open_search_doubles_and_a_closed_one_skips_its_lead_in() {
 fn long_starts_and_further_lines_wait_for_a_later_stage() {
     let workers = Workers { padding: STAGE_BYTES_MAX / 3, ..Workers::default() };
     let lines = [MERTENS, MERTENS].join("\n");
-    let text = "name = \"l\"\nkind = \"expressions\"\n[expressions]\nfile = \"l\"\n";
-    let plan = JobScenario::with_version(text, Some(&lines), Version::Seventh).plan;
+    let plan = GrowingJob::of(&lines).scenario.plan;
     let (value, plan) = computed_alone(&plan, workers);
     assert_eq!(answers_in(&value, &lines), ["false (smallest counterexample 5000)"; 2]);
     assert!(plan.stages().iter().all(|planned| codec::encode(&planned.stage).len() <= STAGE_BYTES_MAX));
@@ -399,10 +394,17 @@ fn long_starts_and_further_lines_wait_for_a_later_stage() {
 fn a_line_whose_known_results_are_too_long_is_refused() {
     let workers = Workers { padding: STEP_BYTES_MAX / 20, ..Workers::default() };
     let line = ["max(n in 1..=10^4: n)"; 20].join(" + ");
-    let text = "name = \"l\"\nkind = \"expressions\"\n[expressions]\nfile = \"l\"\ntasks = 1\n";
-    let plan = JobScenario::with_version(text, Some(&line), Version::Seventh).plan;
+    let plan = GrowingJob::begin("tasks = 1", &line, workers).scenario.plan;
     let answers = answers_in(&computed_alone(&plan, workers).0, &line);
     assert!(answers[0].starts_with("refused: the results of its scans need more than"), "{answers:?}");
+}
+
+#[test]
+fn a_line_that_needs_too_many_stages_is_refused() {
+    let line = "1 + count(n in 1..=10^17 with s = 0 then s + n: s > 0)";
+    let (value, plan) = computed_alone(&GrowingJob::of(line).scenario.plan, Workers::default());
+    assert_eq!(plan.stages().len(), LINE_STAGES_MAX);
+    assert!(answers_in(&value, line)[0].starts_with("refused: the job's scans need more than 4,096 stages"));
 }
 
 #[test]

@@ -154,7 +154,7 @@ impl Assembler for LineAssembler<'_> {
         }
         match (self.split.units.get(self.unit), outcome) {
             (Some(unit @ SplitUnit { kind: UnitKind::Shared(_), .. }), _) => {
-                self.push_shared(unit, outcome, value)?
+                self.push_shared(unit, outcome, value)?;
             }
             (Some(unit), Some(Outcome::Answers(answers))) => self.push_batch(unit, answers, value)?,
             (Some(unit), _) => self.push_batch(unit, &[], value)?,

@@ -129,7 +129,9 @@ impl RequestedScan {
             self.starts.push_back(self.carried.clone());
             blocks.iter().filter(|block| block.end.is_some()).for_each(|block| self.join_block(block));
         } else {
-            blocks.iter().for_each(|block| self.join_block(block));
+            for block in blocks {
+                self.join_block(block);
+            }
             self.carried = blocks.last().map(|block| block.extras.carried.clone()).unwrap_or_default();
         }
     }

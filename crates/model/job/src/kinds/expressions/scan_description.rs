@@ -17,8 +17,8 @@ const QUOTED_VALUE_BYTES_MAX: usize = 16;
 /// Describes what a task computes at some of its positions.
 pub(super) fn positions(task: &ScanTask, positions: &RangeInclusive<u128>) -> String {
     let Some(scan) = task.scan() else { return "unknown values".to_owned() };
-    let span = point_names::span(scan, positions);
-    if task.sums_terms() { format!("the running sums for {span}") } else { span }
+    let points = point_names::span(scan, positions);
+    if task.sums_terms() { format!("the running sums for {points}") } else { points }
 }
 
 /// Names the first point that the outcomes show to differ, or else the first block that differs, with both results.

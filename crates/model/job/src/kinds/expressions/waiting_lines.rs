@@ -196,7 +196,7 @@ impl StageDeriver for WaitingLines {
         match (self.waiting.get_mut(&number).map(|line| &mut line.phase), outcome) {
             (Some(LinePhase::Scanning(scan)), _) => scan.add(task, outcome),
             (Some(LinePhase::Resuming(answer)), Outcome::Answers(answers)) => {
-                *answer = answers.first().cloned()
+                *answer = answers.first().cloned();
             }
             _ => {}
         }
