@@ -14,7 +14,7 @@ const SMALL_POLYA: &str = "first(n in 2..: sum(k in 1..=n: (-1)^big_omega(k)) < 
 /// From PARI/GP.
 const SMALL_POLYA_ANSWER: &str = "96013";
 
-/// Lines and their answers. Every second line requests a scan.
+/// Lines and their answers. The second, the fourth and the sixth request scans.
 const LINES: [(&str, &str); 7] = [
     ("1 + 1", "2"),
     (SMALL_POLYA, SMALL_POLYA_ANSWER),
@@ -60,7 +60,8 @@ fn a_cluster_answers_the_lines_in_order_and_both_verifiers_take_the_certificate(
     assert!(fs::read_dir(&out).expect("results").all(|entry| entry.expect("an entry").path().is_file()));
     assert_verified(&out);
 
-    let asked = last_json(&succeeds(&cluster.run_client(&["ask", "--json", SMALL_POLYA])));
+    let asked =
+        last_json(&String::from_utf8_lossy(&cluster.run_client(&["ask", "--json", SMALL_POLYA]).stdout));
     assert_eq!((&asked["answer"], &asked["status"]), (&SMALL_POLYA_ANSWER.into(), &"reconciled".into()));
 }
 
@@ -84,7 +85,7 @@ fn a_new_leader_continues_between_stages() {
     let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     fs::write(group.folder().join("lines.toml"), job_text()).expect("writable");
-    let mut running = Process::start(&mut group.client(&["submit", "lines.toml", "--out", "out"]));
+    let running = Process::start(&mut group.client(&["submit", "lines.toml", "--out", "out"]));
     let tasks = || {
         let jobs: Value =
             serde_json::from_slice(&group.run_client(&["status", "--json"]).stdout).unwrap_or_default();

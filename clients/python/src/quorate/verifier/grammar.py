@@ -339,8 +339,8 @@ class Parser:
         first = self._number()
         includes_end = tokens.takes("..=")
         require(includes_end or tokens.takes(".."))
-        if self._has_searches and not includes_end and self._sees_open_end():
-            require(may_be_open)
+        if self._has_searches and self._sees_open_end():
+            require(may_be_open and not includes_end)
             return Variable(name, first), first.size
         end = self._number()
         return Variable(name, first, end, includes_end), first.size + end.size

@@ -466,7 +466,8 @@ fn a_certificate_that_skips_a_stretch_does_not_hold() {
 
 #[test]
 fn a_certificate_with_a_wrong_known_result_does_not_hold() {
-    let changes: [(&str, fn(&mut KnownScan)); 3] = [
+    type Change = fn(&mut KnownScan);
+    let changes: [(&str, Change); 3] = [
         (POLYA, |known| known.end = Some(BlockEnd::Counterexample(vec![HIT + 1]))),
         (TWO_SUMS, |known| known.value.as_mut().expect("a sum").width = signed(0)),
         (TWO_SUMS, |known| known.unsettled = None),
