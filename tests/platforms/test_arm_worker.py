@@ -68,7 +68,8 @@ class ArmWorker(unittest.TestCase):
         printed = done.stdout + done.stderr + (self.folder / "arm.log").read_text()
         self.assertTrue((results / "report.json").exists(), printed)
         report = json.loads((results / "report.json").read_text())
-        self.assertEqual((report["accepted"], report["dissenters"], report["conclusion"]["kind"]), (report["tasks"], [], conclusion), printed)
+        needed = report["tasks"] - report["superfluous"]
+        self.assertEqual((report["accepted"], report["dissenters"], report["conclusion"]["kind"]), (needed, [], conclusion), printed)
         return results
 
     def test_digits_and_a_file_of_them(self):

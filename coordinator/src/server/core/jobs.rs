@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use job::{SearchView, plan::StageReplay};
-use record::ledger::Entry;
+use record::{ledger::Entry, state::TaskSet};
 use tokio::sync::{oneshot, watch};
 use wire::{
     digest::Digest,
@@ -142,6 +142,8 @@ pub(super) struct JobSearches {
     pub(super) unexamined: BTreeSet<u64>,
     /// The number of leading tasks that the view covers.
     pub(super) viewed: u64,
+    /// The tasks that the view passes over.
+    pub(super) superfluous: TaskSet,
     /// `None` while a reading has it.
     pub(super) view: Option<SearchView>,
     /// What the view said after the last reading.

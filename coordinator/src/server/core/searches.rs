@@ -3,7 +3,7 @@
 //!
 //! Only the drops go into the ledger. A new leader reads all accepted outcomes again.
 
-use std::{collections::BTreeSet, mem, sync::Arc};
+use std::{collections::BTreeSet, iter::successors, mem, sync::Arc};
 
 use job::{SearchView, outcome::Outcome, plan::Plan};
 use record::ledger::Dropped;
@@ -67,14 +67,16 @@ impl Core {
 
         let concluded = searches.unexamined.extract_if(.., |index| voted.is_concluded(*index));
         let unexamined: Vec<u64> = concluded.take(READING_TASKS_MAX).collect();
-        let following = (searches.viewed..plan.tasks()).take_while(|index| voted.is_concluded(*index));
+        let needed_from = |index| Some(searches.superfluous.first_gap(index));
+        let needed = successors(needed_from(searches.viewed), |index| needed_from(index + 1));
+        let following = needed.take_while(|index| *index < plan.tasks() && voted.is_concluded(*index));
         // The view is of no use to a job that only waits for its end.
         let is_ending = searches.is_stage_due && !plan.may_grow();
         let unviewed: Vec<u64> = following.take(if is_ending { 0 } else { READING_TASKS_MAX }).collect();
         if unexamined.is_empty() && unviewed.is_empty() {
             return None;
         }
-        searches.viewed += unviewed.len() as u64;
+        searches.viewed = unviewed.last().map_or(searches.viewed, |last| last + 1);
         Some(SearchReading {
             job,
             plan,
@@ -100,6 +102,9 @@ impl Core {
         let Some(searches) = self.jobs.stir_searches(job) else { return };
         searches.progress = view.progress().cloned();
         searches.view = Some(view);
+        for dropped in &drops {
+            searches.superfluous.insert_all(dropped.tasks());
+        }
         self.jobs.watch(job);
         for dropped in drops {
             self.apply_or_log(Input::SearchDecided(dropped));
