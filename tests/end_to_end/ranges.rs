@@ -119,9 +119,9 @@ fn a_job_of_a_billion_tasks_starts_at_once_and_has_a_partial_result() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let before_kib = cluster.coordinator().resident_kib();
-    // The first task decides the first line. The 200 tasks of the second line keep the job running.
+    // The first task decides the first line. The 91 tasks of the second line keep the job running.
     let text = "name = \"billion\"\nkind = \"expressions\"\n[expressions]\n\
-                check = [\"for n in 0..2^40 * (10^9 - 201): n % 2^40 != 0\", \
+                check = [\"for n in 0..2^40 * (10^9 - 92): n % 2^40 != 0\", \
                 \"for n in 0..10^14: n^2 % 4 < 2\"]\n";
     let job = cluster.job_file("billion", text);
     let mut client = Process::start(&mut cluster.client(&["submit", job.to_str().expect("UTF-8")]));

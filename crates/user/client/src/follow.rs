@@ -241,6 +241,8 @@ impl Follower {
             tokio::select! {
                 arrived = &mut arriving => break arrived,
                 next = updates.next(), if !progress.state.is_over() => progress = next?,
+                // An update that came too early for a line is shown now.
+                () = tokio::time::sleep(LINE_INTERVAL) => {}
             }
         };
         if let Ok((stream, certificate)) = arrived {

@@ -89,6 +89,8 @@ pub struct Job {
     pub(crate) served_ms: u64,
     /// How many tasks have a verdict or were dropped.
     pub(crate) decided: u64,
+    /// How many of those were dropped and not accepted. They are no part of the job's work.
+    pub(crate) superfluous: u64,
     /// How many open tallies are disputed.
     pub(crate) open_disputes: u64,
     /// Accepted tasks whose outcome the driver does not hold yet.
@@ -137,6 +139,7 @@ impl Job {
             next_terms: light_question,
             vacancies: Vacancies::default(),
             decided: 0,
+            superfluous: 0,
             open_disputes: 0,
             unheld: BTreeSet::new(),
             lost: BTreeSet::new(),
@@ -439,14 +442,14 @@ impl Job {
         self.skip_opened();
     }
 
-    /// Settles the dropped tasks that have no tally, so that none of them is opened. `decided` is the number of the
-    /// job's tasks that have a verdict or were dropped.
-    pub(crate) fn pass_over(&mut self, dropped: Range<u64>, decided: u64) {
+    /// Settles the dropped tasks that have no tally, so that none of them is opened. `facts` include the drop.
+    pub(crate) fn pass_over(&mut self, dropped: Range<u64>, facts: &JobFacts) {
         self.settled.insert_all(dropped.clone());
         for (index, _) in self.tallies.iter().filter(|(index, _)| dropped.contains(index)) {
             self.settled.remove(index);
         }
-        self.decided = decided;
+        self.decided = facts.decided();
+        self.superfluous = facts.notes.superfluous;
         self.skip_opened();
     }
 
@@ -532,7 +535,8 @@ impl Job {
             .filter(|tally| tally.is_open())
             .map(|tally| u64::from(tally.permille()))
             .sum();
-        let permille = (self.decided * 1000 + in_progress) / self.task_count.max(1);
+        let needed = self.task_count.saturating_sub(self.superfluous);
+        let permille = ((self.decided - self.superfluous) * 1000 + in_progress) / needed.max(1);
         u16::try_from(permille.min(1000)).unwrap_or(1000)
     }
 

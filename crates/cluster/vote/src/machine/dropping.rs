@@ -24,9 +24,8 @@ impl Machine {
             self.drop_vote(TaskKey { job: id, index });
         }
         self.append(Record::Dropped(dropped));
-        let closed = self.state.job(id).map_or(0, record::state::JobFacts::decided);
-        if let Some(job) = self.jobs.get_mut(&id) {
-            job.pass_over(dropped.tasks(), closed);
+        if let (Some(job), Some(facts)) = (self.jobs.get_mut(&id), self.state.job(id)) {
+            job.pass_over(dropped.tasks(), facts);
         }
         self.end_if_done(id);
         Ok(())

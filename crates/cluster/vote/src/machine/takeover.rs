@@ -151,6 +151,7 @@ impl Machine {
             let job =
                 self.jobs.add(id, votes.policy.clone(), tasks, self.config.awaits_all_workers, submitted_ms);
             job.restore(votes.decided.clone(), facts.decided());
+            job.superfluous = facts.notes.superfluous;
             if let Some(end) = facts.end {
                 job.end(end.state);
                 ended.insert(end.position, id);
