@@ -26,6 +26,9 @@ LONG_SCAN_TASKS = 200
 _SIZES_MIN = {"count": 1, "product": 1 << 22, **dict.fromkeys(["sum", "min", "max", *STOPPING_REDUCERS], 1 << 14)}
 _POSITION_POINTS_MAX = 1 << 20
 _SMALL_VALUE_MAX = 1 << 12
+_SIEVED_FUNCTIONS = frozenset(
+    ["is_prime", "next_prime", "previous_prime", "totient", "sigma", "divisor_count", "moebius", "omega", "big_omega"]
+)
 _CROWDED_JOB_TASKS = 1 << 20
 
 
@@ -168,7 +171,7 @@ def _wanted_tasks(text: str, scan: Scan, weighted_positions: int, dialect: Diale
         return max(tasks_of(1 << 10), 16)
     if "iterate" in words or "steps" in words:
         return max(tasks_of(1 << 18), 16)
-    if dialect == Dialect.SEARCHES:
+    if dialect == Dialect.SEARCHES and not _SIEVED_FUNCTIONS.isdisjoint(words):
         return max(min(tasks_of(1 << 18), 16), tasks_of(1 << 26 if "is_prime" in words else 1 << 22))
     return tasks_of(1 << 18)
 

@@ -19,8 +19,8 @@ const TASK_POSITIONS: u128 = 1 << 18;
 /// Replaces [`TASK_POSITIONS`] for a statement with inner ranges. An iteration alone keeps the longer blocks, since
 /// each block ends with mostly idle lanes.
 const NESTED_TASK_POSITIONS: u128 = 1 << 10;
-/// From version 7 on, a statement without loops has only this many tasks of [`TASK_POSITIONS`]. A sieve takes about a
-/// nanosecond for a point, and far longer to begin a block.
+/// From version 7 on, a statement without loops that may be sieved has only this many tasks of [`TASK_POSITIONS`]. A
+/// sieve takes about a nanosecond for a point, and far longer to begin a block.
 const SHORT_TASKS_MAX: u128 = 16;
 /// Such a statement gets a further task for this many positions.
 const SIEVED_TASK_POSITIONS: u128 = 1 << 22;
@@ -149,12 +149,22 @@ fn default_tasks(weighted_positions: u128, statement: &ScanText, dialect: Dialec
         tasks_of(NESTED_TASK_POSITIONS).max(LOOPING_TASKS_MIN)
     } else if statement.has_loops(dialect) {
         tasks_of(TASK_POSITIONS).max(LOOPING_TASKS_MIN)
-    } else if dialect == Dialect::Searches {
-        let is_gated = statement.words().any(|word| word == b"is_prime");
-        let long_tasks = tasks_of(if is_gated { GATED_TASK_POSITIONS } else { SIEVED_TASK_POSITIONS });
-        tasks_of(TASK_POSITIONS).min(SHORT_TASKS_MAX).max(long_tasks)
+    } else if dialect == Dialect::Searches
+        && let Some(task_positions) = statement.words().filter_map(sieved_task_positions).max()
+    {
+        tasks_of(TASK_POSITIONS).min(SHORT_TASKS_MAX).max(tasks_of(task_positions))
     } else {
         tasks_of(TASK_POSITIONS)
     };
     wanted.min(LONG_SCAN_TASKS)
+}
+
+/// Returns the length of a long task, if `word` names a function that a sieve may compute.
+fn sieved_task_positions(word: &[u8]) -> Option<u128> {
+    match word {
+        b"is_prime" => Some(GATED_TASK_POSITIONS),
+        b"next_prime" | b"previous_prime" | b"totient" | b"sigma" | b"divisor_count" | b"moebius"
+        | b"omega" | b"big_omega" => Some(SIEVED_TASK_POSITIONS),
+        _ => None,
+    }
 }
