@@ -40,8 +40,10 @@ pub struct RangeSpots {
     pub statement: String,
     /// Whether the range is one point, as is the value that a reducer is compared with.
     pub is_single_point: bool,
-    /// Grows from each task of the range to the next.
+    /// Grows from each task of the range to the next, unless that begins a second pass.
     pub start: u128,
+    /// Whether earlier tasks may have added up the terms of running sums at the same positions.
+    pub is_second_pass: bool,
     /// The number of positions that the outcome claims to have passed.
     pub positions: u128,
     /// The outcome is right if all its blocks are. Empty if the task can only be computed whole.

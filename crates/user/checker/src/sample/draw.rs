@@ -150,15 +150,20 @@ impl Draw {
     }
 
     fn offer_range_task(&mut self, index: u64, accepted: Digest, spots: RangeSpots) {
-        let RangeSpots { statement, start, positions, blocks, named, named_max, .. } = spots;
-        let continued =
-            self.current_range.take_if(|range| range.statement == statement && range.start < start);
+        let RangeSpots { statement, start, is_second_pass, positions, blocks, named, named_max, .. } = spots;
+        let continued = self
+            .current_range
+            .take_if(|range| range.statement == statement && (range.start < start || is_second_pass));
         let mut range = continued.unwrap_or_else(|| {
             self.finish_range();
             self.ranges += 1;
             let units = Reservoir::new(self.size);
             RangeDraw { number: self.ranges, statement, start, positions: 0, named_left: named_max, units }
         });
+        if start <= range.start {
+            // The task may also belong to another line with the same text, whose answer names points of its own.
+            range.named_left = named_max;
+        }
         range.start = start;
         range.positions = range.positions.saturating_add(positions);
         let range_number = range.number;

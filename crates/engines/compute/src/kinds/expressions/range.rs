@@ -54,6 +54,7 @@ impl ComputeKind for RangeTask {
             statement: self.body.text().to_owned(),
             is_single_point: false,
             start: self.first.abs_diff(i128::MIN),
+            is_second_pass: false,
             positions,
             blocks: Vec::new(),
             named,

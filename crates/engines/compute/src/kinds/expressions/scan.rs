@@ -94,6 +94,7 @@ impl ComputeKind for ScanTask {
             statement: self.statement.text().to_owned(),
             is_single_point: has_single_points(scan) && scan.positions() == Some(1),
             start: self.first,
+            is_second_pass: scan.running.is_some() && !self.sums_terms(),
             positions: 0,
             blocks: Vec::new(),
             named: Vec::new(),
