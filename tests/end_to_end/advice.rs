@@ -21,7 +21,7 @@ fn advice_never_leads_to_a_wrong_answer() {
         ("1/2x", "`x` has no value"),
         ("minimum(3,5)", "`min(a, b)`"),
         ("maximum(3,5)", "`max(a, b)`"),
-        ("factor(91)", "n % d == 0"),
+        ("factor(91)", "prime_factors(n)"),
         ("lim(1/n)", "no limits"),
         ("sum(k, k=1..100)", "`sum(k in 1..=n: k^2)`"),
         ("Sum[k, {k, 1, 100}]", "`sum(k in 1..=n: k^2)`"),

@@ -393,7 +393,15 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{Expression, Function, LogicFormula, Number, PostfixStep, Statement, Term, parse};
+    use crate::{
+        Dialect, Expression, Function, LogicFormula, Number, ParseError, PostfixStep, Statement, Term,
+        parse_in,
+    };
+
+    /// In this dialect `%` is a plain step, as it is in the integer parser.
+    fn parse(text: &str) -> Result<Statement, ParseError> {
+        parse_in(text, Dialect::Forms)
+    }
 
     /// An algebra that builds the same `Expression` as the full grammar.
     #[derive(Default)]
