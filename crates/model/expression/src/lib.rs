@@ -40,6 +40,7 @@ mod dialect;
 mod dividend;
 mod error;
 mod folding;
+mod forecast;
 mod grammar;
 mod headers;
 pub mod hints;
@@ -49,6 +50,7 @@ pub mod limits;
 mod parts;
 mod running;
 mod scan;
+mod scan_source;
 pub mod spelling;
 mod statement;
 mod syntax;
@@ -59,13 +61,14 @@ pub use self::{
     dialect::Dialect,
     dividend::DividendPart,
     error::{ErrorCause, ErrorKind, ParseError},
+    forecast::{ExpectedScan, OPEN_SIDE_SPAN, StatementSharing, sharing_of},
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
     scan::{
-        Captured, ComparedValue, ExpectedScan, Gate, Goal, KernelObstacle, OPEN_SIDE_SPAN, Passes,
-        ReducerSite, RunningSum, RunningSums, Scan, ScanSource, Search, Sieving, StatementSharing,
-        sharing_of,
+        ComparedValue, Gate, Goal, KernelObstacle, Passes, RunningSum, RunningSums, SMALL_VALUE_MAX, Scan,
+        Search, Sieving,
     },
+    scan_source::{Captured, ReducerSite, ScanSource},
     statement::{RangeStatement, Statement},
     syntax::{
         BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,

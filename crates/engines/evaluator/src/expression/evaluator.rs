@@ -148,6 +148,10 @@ impl<'a> Evaluator<'a> {
         self.evidence.side(&mut self.arithmetic, value)
     }
 
+    pub(super) fn spent_units(&self) -> u64 {
+        self.arithmetic.work.spent()
+    }
+
     pub(super) fn evidence(&self) -> &Evidence {
         &self.evidence
     }
@@ -603,6 +607,7 @@ impl<'a> Evaluator<'a> {
             &mut self.arithmetic,
             &mut self.values,
             &mut self.truths,
+            &self.variables,
             &mut grown_bits,
         )?;
         if grown_bits > 0 {

@@ -1,7 +1,7 @@
 //! Keeps the state of the reducers and iterations that are running.
 
 use expression::{IterationResult, Reducer, Slot};
-use job::expressions::{Refusal, RefusalKind, Words};
+use job::expressions::{Message, Refusal, RefusalKind, Words};
 use rug::Integer;
 
 use super::{
@@ -11,7 +11,7 @@ use super::{
     distinct::DistinctValues,
     lists::ValueList,
     term::Arithmetic,
-    truth::Truth,
+    truth::{Truth, unsettled_first},
     value::{StackValue, TermValue},
     variables::Variables,
     work::{EvalStop, WorkBudget, malformed, refuse, shown},
@@ -243,6 +243,7 @@ impl OpenLoops {
         arithmetic: &mut Arithmetic<'_>,
         values: &mut Vec<StackValue>,
         truths: &mut Vec<Truth>,
+        variables: &Variables<'_>,
         grown_bits: &mut u64,
     ) -> Result<bool, EvalStop> {
         let open = self.reducers.last_mut().ok_or_else(malformed)?;
@@ -263,7 +264,13 @@ impl OpenLoops {
                 return Ok(truth.is_false());
             }
             Reduced::First(is_hit) => {
-                *is_hit = open.filter.and(body()?).settled(open.reducer.name())?;
+                let condition = open.filter.and(body()?);
+                if let Truth::Unknown(uncertainty) = condition {
+                    let range = self.ranges.get(open.outer_ranges).ok_or_else(malformed)?;
+                    let value = variables.get(range.slot).ok_or_else(malformed)?;
+                    return Err(unsettled_first(shown_value(value), uncertainty));
+                }
+                *is_hit = condition == Truth::True;
                 return Ok(*is_hit);
             }
             Reduced::Last(last) => *last = values.pop(),
@@ -418,11 +425,14 @@ pub(super) fn count_values(
 
 /// Refuses a bound of a range unless it is an exact integer.
 pub(super) fn bound(value: &StackValue) -> Result<Integer, EvalStop> {
-    value.integer().map(std::borrow::Cow::into_owned).ok_or_else(|| {
-        let described = match value {
-            StackValue::General(TermValue::Exact(fraction)) => shown(fraction),
-            _ => Words::InexactValue.into(),
-        };
-        refuse(RefusalKind::Type, Words::BoundOfRange.of([described]))
-    })
+    let refusal = || refuse(RefusalKind::Type, Words::BoundOfRange.of([shown_value(value)]));
+    value.integer().map(std::borrow::Cow::into_owned).ok_or_else(refusal)
+}
+
+fn shown_value(value: &StackValue) -> Message {
+    match value {
+        StackValue::Word(word) => Message::shown(word),
+        StackValue::General(TermValue::Exact(exact)) => shown(exact),
+        StackValue::General(TermValue::Enclosed(_)) => Words::InexactValue.into(),
+    }
 }

@@ -89,6 +89,7 @@ mod multiplicative;
 mod nth_prime;
 mod number_theory;
 mod partitions;
+mod planning;
 pub(crate) mod point;
 mod predicate;
 mod prime;
@@ -118,6 +119,7 @@ use self::{
     code::{CodeBuilder, EvalCode},
     evaluator::Evaluator,
     evidence::{DigestEvidence, Evidence},
+    planning::BoxPlanner,
     requests::LineRequests,
     term::Arithmetic,
     truth::Truth,
@@ -126,6 +128,7 @@ use self::{
 };
 
 pub use self::rules::AnswerRules;
+pub(crate) use self::truth::unsettled_refusal;
 pub use self::{
     evidence::{MixedEvidence, range_checksum},
     integers::IntegerAnswers,
@@ -215,7 +218,8 @@ impl<'l> Line<'l> {
     fn evaluator(self, code: &'l EvalCode, evidence: Evidence) -> Evaluator<'l> {
         let Self { rules, known, control, .. } = self;
         let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
-        let requests = self.source.map(|source| LineRequests::new(source, code, known, rules, control));
+        let requests =
+            self.source.map(|source| LineRequests::new(source, code, known, &BoxPlanner, rules, control));
         Evaluator::new(code, arithmetic, Variables::new(&[], &[]), evidence).with_requests(requests)
     }
 

@@ -6,7 +6,7 @@ mod values;
 use std::borrow::Cow;
 
 use arithmetic::control::Control;
-use expression::{Goal, Scan};
+use expression::{Goal, Scan, Search};
 use job::expressions::{
     Coverage, HeaderCoverage, Message, Refusal, RefusalKind, ScanValue, Uncertainty, Words,
 };
@@ -25,7 +25,7 @@ use super::{
     quick::{QuickTerm, WordFraction},
     rules::AnswerRules,
     term::Arithmetic,
-    truth::Truth,
+    truth::{Truth, unsettled_first},
     value::StackValue,
     variables::Variables,
     work::{EvalStop, WorkBudget, malformed, refuse},
@@ -222,6 +222,12 @@ impl<'s> PointEvaluator<'s> {
             }
             other => other?,
         };
+        if let PointValue::Unsettled(uncertainty) = result.value
+            && self.scan.goal == Goal::Holds
+            && self.scan.search == Some(Search::First)
+        {
+            return Err(unsettled_first(Message::shown(point[0]), uncertainty));
+        }
         if result.value == PointValue::Unsettled(Uncertainty::ProbablePrime)
             && self.scan.goal != Goal::Holds
             && self.rules.answers.answers.has_searches()
@@ -238,6 +244,18 @@ impl<'s> PointEvaluator<'s> {
             *carried = nexts;
         }
         Ok(result)
+    }
+
+    /// Returns the work for a point of a scan that carries nothing. Refuses it if that exceeds `units`.
+    pub(super) fn spent_units(&self, point: &[i128], units: u64) -> Result<u64, EvalStop> {
+        let untested = Untested::GuardsAndFilter;
+        let attempt = PointAttempt { point, untested, carried: &[], units, trusts_probable_primes: false };
+        let mut evaluator = self.evaluator(point, units, Evidence::Ignored);
+        let filter = self.filter(&mut evaluator, &attempt)?;
+        if !filter.is_false() {
+            self.value(&mut evaluator, filter)?;
+        }
+        Ok(evaluator.spent_units())
     }
 
     fn is_free(&self, point: &[i128]) -> bool {
@@ -343,9 +361,4 @@ fn fixed_values(evaluator: &mut Evaluator<'_>, addresses: &[CodeAddress]) -> Res
         return Err(refuse(RefusalKind::Size, Words::TooLargeState.of([Message::shown(CARRIED_BITS_MAX)])));
     }
     Ok(values)
-}
-
-/// Returns the refusal for a condition of the form `name` that is not settled.
-pub(crate) fn unsettled_refusal(name: &str, reason: Uncertainty) -> EvalStop {
-    Truth::Unknown(reason).settled(name).err().unwrap_or_else(malformed)
 }

@@ -1,6 +1,6 @@
 //! Implements Kleene's three-valued logic: a result that depends on an unknown operand is unknown.
 
-use job::expressions::{RefusalKind, Uncertainty, Words};
+use job::expressions::{Message, RefusalKind, Uncertainty, Words};
 
 use super::work::{EvalStop, refuse};
 
@@ -68,13 +68,23 @@ impl Truth {
         match self {
             Self::True => Ok(true),
             Self::False(_) => Ok(false),
-            Self::Unknown(uncertainty) => Err(unsettled_condition(name, uncertainty)),
+            Self::Unknown(uncertainty) => Err(unsettled_refusal(name, uncertainty)),
         }
     }
 }
 
+/// Returns the refusal of a `first` whose condition is unknown where its first variable has `value`. No later point can
+/// settle the answer.
 #[cold]
-fn unsettled_condition(name: &str, uncertainty: Uncertainty) -> EvalStop {
+pub(super) fn unsettled_first(value: Message, uncertainty: Uncertainty) -> EvalStop {
+    let is_probable = uncertainty == Uncertainty::ProbablePrime;
+    let words = if is_probable { Words::ProbableFirst } else { Words::AgreeingFirst };
+    refuse(RefusalKind::Undefined, words.of([value]))
+}
+
+/// Returns the refusal for a condition of the form `name` that is not settled.
+#[cold]
+pub(crate) fn unsettled_refusal(name: &str, uncertainty: Uncertainty) -> EvalStop {
     let words = match uncertainty {
         Uncertainty::SidesAgree | Uncertainty::FewerDigits(_) | Uncertainty::NearZero(_) => {
             Words::ConditionAgrees

@@ -17,7 +17,8 @@ use crate::{
     expression::{
         EvalStop,
         fixed::FixedValue,
-        point::{Carried, PointValue, Untested, unsettled_refusal},
+        point::{Carried, PointValue, Untested},
+        unsettled_refusal,
     },
     routine::PointRun,
 };

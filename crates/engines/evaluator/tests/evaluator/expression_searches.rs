@@ -184,7 +184,7 @@ fn what_is_undefined_or_too_large_is_refused_with_a_reason() {
         RefusalKind::Undefined,
         &[
             ("first(n in 1..=1000: n^2 == 2)", "`first` found no value"),
-            ("first(n in 1..=9: n > 1 or ?)", "a condition of `first`"),
+            ("first(n in 1..=9: n > 1 or ?)", "the first hit may be 1"),
             ("exists(n in 1..=9 if ? with s = 0 then s + 1: s > 1)", "a condition of `with`"),
             ("last(n in 1..1: n)", "`last` of no values"),
             ("sum(d in divisors(0): d)", "`divisors` needs a positive integer"),

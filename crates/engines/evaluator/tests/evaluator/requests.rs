@@ -344,3 +344,32 @@ fn a_compared_count_with_a_probable_prime_is_not_refused() {
     assert_eq!(request(count).header, None);
     assert!(matches!(evaluate(&format!("{count} + 1"), &[]), Answer::Refused(_)));
 }
+
+#[test]
+fn a_first_ends_at_a_probable_prime_and_names_it() {
+    let in_place = "first(n in 60..: is_prime(10^150 + n))";
+    let requested = "first(n in -10^6..: n > 60 and is_prime(10^150 + n))";
+    for (text, scans) in [(in_place, 0), (requested, 1)] {
+        let (answer, requests) = QUICK.answer(text);
+        assert!(
+            answer.to_string().contains("the first hit may be 67, but that depends on a probable"),
+            "{answer}"
+        );
+        assert_eq!(requests, scans);
+    }
+}
+
+#[test]
+fn sums_that_are_short_or_hardly_read_do_not_become_running_sums() {
+    for text in [
+        "for n in 5000..=5001: sum(k in 4990..=n: sqrt(k)) + 10^-300 > sum(k in 4990..=n: sqrt(k))",
+        "for n in 10^11..=10^11 + 5: n > 0 or sum(k in 1..=n: k) > 0",
+        "for n in 1..=10^4: n > 30 or sum(k in 1..=n: prime_pi(k^3)) >= 0",
+    ] {
+        let request = request(text);
+        assert_eq!(request.summary.passes, ScanPasses::Independent, "{text}");
+        let blocks = QUICK.blocks(text, &request);
+        assert!(blocks.iter().all(|block| block.end.is_none() && block.unsettled.is_none()), "{text}");
+    }
+    assert_eq!(request("for n in 1..=10^4: sum(k in 1..=n: k) > 0").summary.passes, ScanPasses::RunningSums);
+}

@@ -4,14 +4,12 @@
 //! and a *position* is the index of a point of that box, in the order of the statement. Tasks and blocks are ranges of
 //! positions. All values of the remaining variables belong to the position of the leading ones.
 
-mod forecast;
 mod gate;
 mod integral;
 mod kernel;
-mod requested;
 mod running_sums;
-mod scopes;
-mod sharing;
+pub(crate) mod scopes;
+pub(crate) mod sharing;
 mod sieving;
 
 use std::ops::{Range, RangeInclusive};
@@ -19,11 +17,10 @@ use std::ops::{Range, RangeInclusive};
 use self::integral::{NumberSet, SlotSets};
 pub(crate) use self::sharing::PlainStatement;
 pub use self::{
-    forecast::{ExpectedScan, OPEN_SIDE_SPAN, StatementSharing, sharing_of},
     gate::Gate,
     kernel::KernelObstacle,
-    requested::{Captured, ReducerSite, ScanSource},
     running_sums::{RunningSum, RunningSums},
+    sharing::SMALL_VALUE_MAX,
     sieving::Sieving,
 };
 use crate::{
@@ -157,7 +154,7 @@ impl Scan {
     }
 
     /// Returns the scan of a reducer without sides, or `None` if no scan has such a goal.
-    fn of_reducer(
+    pub(crate) fn of_reducer(
         constants: Vec<Expression>,
         reducer: Reducer,
         header: &Header,
@@ -294,7 +291,7 @@ impl Scan {
     }
 }
 
-fn literal(value: i128) -> Expression {
+pub(crate) fn literal(value: i128) -> Expression {
     let number = Number { digits: value.unsigned_abs().to_string(), exponent: 0 };
     let mut steps = vec![PostfixStep::Number(Box::new(number))];
     steps.extend((value < 0).then_some(PostfixStep::Negate));

@@ -61,7 +61,7 @@ impl RunningSums {
 
 impl Scan {
     /// Returns the scan with its running sums replaced, if it has any.
-    pub(super) fn with_running_sums(self) -> Self {
+    pub(crate) fn with_running_sums(self) -> Self {
         if self.header.recurrence.is_some() || self.body.written_out(&self.header.filter, STEPS_MAX).is_none()
         {
             return self;

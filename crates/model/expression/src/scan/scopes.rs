@@ -29,7 +29,7 @@ pub(super) fn body_scope(header: &Header, scope: usize) -> usize {
 }
 
 /// Like [`header_parts`], for a form. The body of a called function comes last.
-pub(super) fn form_parts(form: &Form, scope: usize) -> Vec<(&Expression, usize)> {
+pub(crate) fn form_parts(form: &Form, scope: usize) -> Vec<(&Expression, usize)> {
     match form {
         Form::Let { value, body } => vec![(value, scope), (body, scope + 1)],
         Form::Apply { captured, arguments, body } => {
@@ -52,13 +52,13 @@ pub(super) fn form_parts(form: &Form, scope: usize) -> Vec<(&Expression, usize)>
 
 /// Collects the slots that expressions read. It visits the body of each function once.
 #[derive(Debug, Default)]
-pub(super) struct SlotUses {
+pub(crate) struct SlotUses {
     functions: BTreeMap<*const Expression, BTreeSet<usize>>,
 }
 
 impl SlotUses {
     /// Returns the slots below `scope` that `parts` read, directly or through calls.
-    pub(super) fn of<'e>(
+    pub(crate) fn of<'e>(
         &mut self,
         parts: impl IntoIterator<Item = &'e Expression>,
         scope: usize,

@@ -16,20 +16,21 @@
 
 use std::ops::Range;
 
-use super::{ComparedValue, Scan, box_sides, requested::has_reducer};
+use super::{ComparedValue, Scan, box_sides};
 use crate::{
     Comparison, Dialect, Expression, Form, Header, LogicFormula, PostfixStep, Reducer,
     folding::{ConstantBounds, Folded, fold_constants},
+    parts::with_inner,
 };
 
 /// One worker evaluates fewer points in less time than the tasks of a scan would cost.
-pub(super) const POINTS_MIN: u128 = 1 << 14;
+pub(crate) const POINTS_MIN: u128 = 1 << 14;
 /// A shorter product may still fit the limit on an exact value, but its blocks would not fit theirs.
 const PRODUCT_POINTS_MIN: u128 = 1 << 22;
 /// A position with more points is worth cutting, which takes the hulls of a request.
 const POSITION_POINTS_MAX: u128 = 1 << 20;
 /// Up to this bound, a sum that depends on a variable is quick enough without being a running sum.
-const SMALL_VALUE_MAX: u128 = 1 << 12;
+pub const SMALL_VALUE_MAX: u128 = 1 << 12;
 
 /// A statement that is neither a `for` nor a `find`.
 #[derive(Debug)]
@@ -142,7 +143,7 @@ impl Scan {
 
 /// Multiplies the lengths of the ranges, with each earlier variable at the middle of its own. For a box that is the
 /// number of its positions. An empty range counts as its first value alone, and one that cannot be folded as endless.
-pub(super) fn estimated_points(header: &Header, mut known: Vec<Folded>) -> u128 {
+pub(crate) fn estimated_points(header: &Header, mut known: Vec<Folded>) -> u128 {
     let mut points = 1_u128;
     for variable in &header.variables {
         let Some(bounds) = ConstantBounds::of(variable, &known) else { return u128::MAX };
@@ -152,4 +153,10 @@ pub(super) fn estimated_points(header: &Header, mut known: Vec<Folded>) -> u128 
         known.push(Ok(values.start().saturating_add_unsigned(width / 2)));
     }
     points
+}
+
+/// Returns whether `parts` reach a reducer that is `wanted`.
+pub(crate) fn has_reducer(parts: Vec<&Expression>, wanted: fn(Reducer) -> bool) -> bool {
+    let mut forms = with_inner(parts).into_iter().flat_map(Expression::forms);
+    forms.any(|form| matches!(form, Form::Reduce { reducer, .. } if wanted(*reducer)))
 }

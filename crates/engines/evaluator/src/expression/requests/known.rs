@@ -7,9 +7,8 @@ use crate::expression::{
     enclosed::PrecisionLimits,
     fixed::FixedValue,
     loops::LoopResult,
-    point::unsettled_refusal,
     rules::AnswerRules,
-    truth::Truth,
+    truth::{Truth, unsettled_refusal},
     value::StackValue,
     work::{EvalStop, malformed, refuse},
 };

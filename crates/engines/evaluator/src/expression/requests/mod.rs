@@ -14,7 +14,6 @@
 
 mod captures;
 mod known;
-mod sides;
 
 use std::collections::BTreeMap;
 
@@ -49,10 +48,39 @@ const BLAMED_SHARES: u64 = 16;
 /// The cost of finding the known scan of a reducer.
 const KNOWN_UNITS: u64 = 10_000;
 
+/// Gives a scan its box. That takes an evaluator of its own, so the evaluator of the line cannot do it.
+pub(super) trait ScanPlanner {
+    /// `scan` has no sides, and belongs to `header` and `captured`.
+    fn reducer(
+        &self,
+        scan: Scan,
+        header: Option<u32>,
+        captured: Vec<Option<ScanValue>>,
+        rules: AnswerRules,
+        control: &Control,
+    ) -> Result<PlannedScan, EvalStop>;
+
+    /// Plans the `for` or the `find` of `source`.
+    fn statement(
+        &self,
+        source: &ScanSource,
+        captured: Vec<Option<ScanValue>>,
+        rules: AnswerRules,
+        control: &Control,
+    ) -> Result<ScanRequest, EvalStop>;
+}
+
+pub(super) struct PlannedScan {
+    pub(super) request: ScanRequest,
+    /// Whether the scan can give a reducer its result.
+    pub(super) is_feasible: bool,
+}
+
 /// The requests of one evaluation of a line.
 pub(super) struct LineRequests<'a> {
     source: &'a ScanSource,
     known: &'a [KnownScan],
+    planner: &'a dyn ScanPlanner,
     rules: AnswerRules,
     control: &'a Control,
     /// The reducers by the address at which they begin.
@@ -128,6 +156,7 @@ impl<'a> LineRequests<'a> {
         source: &'a ScanSource,
         code: &EvalCode,
         known: &'a [KnownScan],
+        planner: &'a dyn ScanPlanner,
         rules: AnswerRules,
         control: &'a Control,
     ) -> Self {
@@ -143,6 +172,7 @@ impl<'a> LineRequests<'a> {
         Self {
             source,
             known,
+            planner,
             rules,
             control,
             reducers: placed.collect(),
@@ -351,7 +381,7 @@ impl<'a> LineRequests<'a> {
         else {
             return Ok(None);
         };
-        let planned = sides::plan(scan, header, captured, self.rules, self.control)?;
+        let planned = self.planner.reducer(scan, header, captured, self.rules, self.control)?;
         Ok(Some(planned.request).filter(|request| planned.is_feasible && fits_answer(request)))
     }
 
@@ -366,8 +396,7 @@ impl<'a> LineRequests<'a> {
                 .of((0..constants.len()).collect(), constants.len(), &values)?
                 .unwrap_or(captured);
         }
-        let scan = ScanRequest::scan_without_sides(self.source, None, &captured).ok_or_else(malformed)?;
-        let request = sides::plan(scan, None, captured, self.rules, self.control)?.request;
+        let request = self.planner.statement(self.source, captured, self.rules, self.control)?;
         if fits_answer(&request) { Ok(request) } else { Err(captures::too_many()) }
     }
 }

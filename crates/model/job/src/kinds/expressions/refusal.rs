@@ -177,6 +177,10 @@ words! {
     PrimePiHuge = "`prime_pi` of {}, more than the limit of 10^{}; count fewer primes",
     TooPrecise = "`{}` to {} bits takes too long in one step, whatever `work` is; ask for fewer digits",
     NoHit = "`first` found no value at which its condition holds; widen its range",
+    ProbableFirst = "the first hit may be {}, but that depends on a probable prime; the key `work` or `ask --work` \
+                     gives the proof more work",
+    AgreeingFirst = "the first hit may be {}, but there two sides agree and cannot be told apart; make both exact, or \
+                     ask for more digits",
     NeedsBase = "`{}` needs a second argument of at least 2, but got {}",
     NeedsExact = "`{}` needs an integer or a fraction, but got a value that is not exact; round it with floor or ceil",
     NotCoprime = "{} has no multiplicative order modulo {}, because the two have a common factor",

@@ -92,7 +92,12 @@ impl ScanRequest {
     #[must_use]
     pub fn scan(&self, text: &str) -> Option<Scan> {
         let sides = self.sides.iter().map(|(first, last)| *first..=*last).collect();
-        let scan = Self::scan_without_sides(&ScanSource::parse(text).ok()?, self.header, &self.captured)?;
+        let source = ScanSource::parse(text).ok()?;
+        let scan = if self.summary.passes == ScanPasses::Independent {
+            Self::plain_scan_without_sides(&source, self.header, &self.captured)?
+        } else {
+            Self::scan_without_sides(&source, self.header, &self.captured)?
+        };
         let is_sound = self.captured.iter().flatten().all(ScanValue::is_well_formed);
         scan.with_sides(sides, self.hulls as usize)
             .filter(|scan| is_sound && ScanSummary::of(scan) == self.summary)
@@ -105,12 +110,26 @@ impl ScanRequest {
         header: Option<u32>,
         captured: &[Option<ScanValue>],
     ) -> Option<Scan> {
-        let kind = |value: &Option<ScanValue>| match value {
-            None => Captured::Leading,
-            Some(value) => small_integer(value).map_or(Captured::Other, Captured::Integer),
-        };
-        source.scan(header.map(|header| header as usize), &captured.iter().map(kind).collect::<Vec<_>>())
+        source.scan(header.map(|header| header as usize), &captured_kinds(captured))
     }
+
+    /// Like [`ScanRequest::scan_without_sides`], without running sums.
+    #[must_use]
+    pub fn plain_scan_without_sides(
+        source: &ScanSource,
+        header: Option<u32>,
+        captured: &[Option<ScanValue>],
+    ) -> Option<Scan> {
+        source.plain_scan(header.map(|header| header as usize), &captured_kinds(captured))
+    }
+}
+
+fn captured_kinds(captured: &[Option<ScanValue>]) -> Vec<Captured> {
+    let kind = |value: &Option<ScanValue>| match value {
+        None => Captured::Leading,
+        Some(value) => small_integer(value).map_or(Captured::Other, Captured::Integer),
+    };
+    captured.iter().map(kind).collect()
 }
 
 fn small_integer(value: &ScanValue) -> Option<i128> {

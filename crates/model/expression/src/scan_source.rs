@@ -7,15 +7,15 @@ use std::{
     sync::Arc,
 };
 
-use super::{
-    Scan, literal,
-    scopes::{SlotUses, form_parts},
-};
 use crate::{
     Dialect, Expression, Form, Header, LogicFormula, Number, ParseError, PostfixStep, Reducer, Statement,
     grammar::scope::NameScope,
-    parts::with_inner,
     running::run_in,
+    scan::{
+        Scan, literal,
+        scopes::{SlotUses, form_parts},
+        sharing::has_reducer,
+    },
     statement::{StatementParts, statement},
 };
 
@@ -194,6 +194,12 @@ impl ScanSource {
     /// `None` if there is no such scan, or if `captured` does not fit it.
     #[must_use]
     pub fn scan(&self, header: Option<usize>, captured: &[Captured]) -> Option<Scan> {
+        self.plain_scan(header, captured).map(Scan::with_running_sums)
+    }
+
+    /// Like [`ScanSource::scan`], but each point adds up its own sums.
+    #[must_use]
+    pub fn plain_scan(&self, header: Option<usize>, captured: &[Captured]) -> Option<Scan> {
         let scan = if let (None, Statement::Scan(scan)) = (header, &self.statement) {
             let constants = self.captured_constants(captured, self.constants.len(), self.constants.len())?;
             Scan { constants, box_sides: Vec::new(), ..(**scan).clone() }
@@ -205,7 +211,7 @@ impl ScanSource {
             let constants = self.captured_constants(captured, site.scope, site.leading)?;
             Scan::of_reducer(constants, site.reducer, site.header, site.body, Dialect::Searches)?
         };
-        Some(scan.with_running_sums())
+        Some(scan)
     }
 
     fn captured_constants(
@@ -260,10 +266,4 @@ impl Scan {
             && box_sides.iter().all(|side| !side.is_empty());
         Some(Self { box_sides, hulls, ..self }).filter(|scan| fits && scan.positions().is_some())
     }
-}
-
-/// Returns whether `parts` reach a reducer that is `wanted`.
-pub(super) fn has_reducer(parts: Vec<&Expression>, wanted: fn(Reducer) -> bool) -> bool {
-    let mut forms = with_inner(parts).into_iter().flat_map(Expression::forms);
-    forms.any(|form| matches!(form, Form::Reduce { reducer, .. } if wanted(*reducer)))
 }

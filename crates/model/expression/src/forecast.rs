@@ -1,16 +1,16 @@
 //! Tells from the text alone how workers will share a statement, and what a position of a scan may cost. No answer
 //! depends on these estimates.
 
-use super::{
-    Scan, box_sides,
-    requested::{Captured, ReducerSite, ScanSource},
-    sharing::{POINTS_MIN, estimated_points},
-};
 use crate::{
     Dialect, Expression, Form, Function, ParseError, PostfixStep, Statement, Values,
     folding::{ConstantBounds, FoldFault, fold, fold_constants},
     parse_scan,
     parts::with_inner,
+    scan::{
+        Scan, box_sides,
+        sharing::{POINTS_MIN, estimated_points},
+    },
+    scan_source::{Captured, ReducerSite, ScanSource},
 };
 
 /// No budget at the default `work` covers a reducer of so many points.

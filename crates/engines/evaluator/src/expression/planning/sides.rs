@@ -13,6 +13,7 @@ use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, TASK_SCAN_VALUES_MAX, WORK_UNITS_
 
 use crate::expression::{
     point::{PointEvaluator, PointRules, VariableValues},
+    requests::PlannedScan,
     rules::AnswerRules,
     work::{EvalStop, malformed},
 };
@@ -29,12 +30,6 @@ const LEAD_IN_MAX: u128 = 1 << 44;
 const POSITIONS_MAX: u128 = 1 << 64;
 /// A reducer that needs more work than this, times the factor of work, stays refused. That is weeks of one core.
 const REDUCER_UNITS_MAX: u128 = 1 << 51;
-
-pub(super) struct PlannedScan {
-    pub(super) request: ScanRequest,
-    /// Whether the scan can give a reducer its result.
-    pub(super) is_feasible: bool,
-}
 
 #[derive(Default)]
 struct BoxPlan {

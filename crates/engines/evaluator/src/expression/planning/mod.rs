@@ -1,0 +1,46 @@
+//! Plans the box of a scan that a line requests.
+
+mod sides;
+mod trial;
+
+use arithmetic::control::Control;
+use expression::{Scan, ScanSource};
+use job::expressions::{ScanRequest, ScanValue};
+
+use super::{
+    requests::{PlannedScan, ScanPlanner},
+    rules::AnswerRules,
+    work::{EvalStop, malformed},
+};
+
+/// Evaluates the bounds of a scan with exact arithmetic.
+pub(super) struct BoxPlanner;
+
+impl ScanPlanner for BoxPlanner {
+    fn reducer(
+        &self,
+        scan: Scan,
+        header: Option<u32>,
+        captured: Vec<Option<ScanValue>>,
+        rules: AnswerRules,
+        control: &Control,
+    ) -> Result<PlannedScan, EvalStop> {
+        sides::plan(scan, header, captured, rules, control)
+    }
+
+    fn statement(
+        &self,
+        source: &ScanSource,
+        captured: Vec<Option<ScanValue>>,
+        rules: AnswerRules,
+        control: &Control,
+    ) -> Result<ScanRequest, EvalStop> {
+        let scan = ScanRequest::scan_without_sides(source, None, &captured).ok_or_else(malformed)?;
+        if scan.running.is_some()
+            && let Some(request) = trial::plain_request(source, &captured, rules, control)?
+        {
+            return Ok(request);
+        }
+        Ok(sides::plan(scan, None, captured, rules, control)?.request)
+    }
+}

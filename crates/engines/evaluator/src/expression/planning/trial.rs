@@ -1,0 +1,59 @@
+//! Finds out whether a `for` or a `find` is better off without running sums.
+//!
+//! A running sum adds every term up to the last point, also if no point reads it, and fixes the precision of real terms.
+//! So a statement keeps its plain sums if all its points together are quick to evaluate with them. That holds if the sums
+//! are short, or if a condition guards them.
+
+use arithmetic::control::Control;
+use expression::{SMALL_VALUE_MAX, ScanSource};
+use job::expressions::{ScanRequest, ScanValue};
+use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
+
+use super::sides;
+use crate::expression::{
+    point::{PointEvaluator, PointRules},
+    rules::AnswerRules,
+    work::{EvalStop, malformed},
+};
+
+/// The work for all points together. It is the least budget of one point, so no point of the scan is refused for work.
+const TRIAL_UNITS: u64 = RANGE_VALUE_WORK_UNITS_MAX;
+/// A point counts as at least this much work.
+const POINT_UNITS_MIN: u64 = 64;
+
+/// Returns the request for the whole statement without running sums, if that is quick. A box of small values is not
+/// tried, as its running sums have few terms.
+pub(super) fn plain_request(
+    source: &ScanSource,
+    captured: &[Option<ScanValue>],
+    rules: AnswerRules,
+    control: &Control,
+) -> Result<Option<ScanRequest>, EvalStop> {
+    let scan = ScanRequest::plain_scan_without_sides(source, None, captured).ok_or_else(malformed)?;
+    let request = sides::plan(scan.clone(), None, captured.to_vec(), rules, control)?.request;
+    let is_box = request.sides.len() == scan.header.variables.len() && request.hulls == 0;
+    let is_small = |end: i128| end.unsigned_abs() <= SMALL_VALUE_MAX;
+    if !is_box || request.sides.iter().all(|(first, last)| is_small(*first) && is_small(*last)) {
+        return Ok(None);
+    }
+    let sides = request.sides.iter().map(|(first, last)| *first..=*last).collect();
+    let scan = scan.with_sides(sides, 0).ok_or_else(malformed)?;
+    let mut units_left = rules.budget_units(TRIAL_UNITS);
+    let positions_max = u128::from(units_left / POINT_UNITS_MIN);
+    let Some(positions) = scan.positions().filter(|count| *count <= positions_max) else {
+        return Ok(None);
+    };
+    let point_rules = PointRules { answers: rules, point_units: units_left, captured, control };
+    let trial = PointEvaluator::new(&scan, point_rules).and_then(|evaluator| {
+        (0..positions).try_for_each(|position| {
+            let spent = evaluator.spent_units(&scan.point_at(position), units_left)?;
+            units_left = units_left.saturating_sub(spent.max(POINT_UNITS_MIN));
+            Ok(())
+        })
+    });
+    match trial {
+        Ok(()) => Ok(Some(request)),
+        Err(EvalStop::Refused(_)) => Ok(None),
+        Err(cancelled) => Err(cancelled),
+    }
+}
