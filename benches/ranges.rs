@@ -447,9 +447,9 @@ impl RangeBench<'_> {
     fn in_gp(&self, function: &str, bound: &str) -> BenchResult<TimedAnswer> {
         let script = self.dir.join("script.gp");
         fs::write(&script, format!("print({function}({bound}))\n"))?;
-        printed(
-            Command::new("gp").args(["--quiet", "--fast", &format!("{LOOPS}.gp")]).stdin(File::open(script)?),
-        )
+        // `forfactored` overflows the default stack.
+        let arguments = ["--quiet", "--fast", "-s", "256M", &format!("{LOOPS}.gp")];
+        printed(Command::new("gp").args(arguments).stdin(File::open(script)?))
     }
 }
 
