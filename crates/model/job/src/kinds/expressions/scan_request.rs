@@ -91,16 +91,16 @@ impl ScanRequest {
     /// Returns the scan of the statement `text` that this requests, or `None` if the statement has no such scan.
     #[must_use]
     pub fn scan(&self, text: &str) -> Option<Scan> {
-        let sides = self.sides.iter().map(|(first, last)| *first..=*last).collect();
         let source = ScanSource::parse(text).ok()?;
-        let scan = if self.summary.passes == ScanPasses::Independent {
-            Self::plain_scan_without_sides(&source, self.header, &self.captured)?
-        } else {
-            Self::scan_without_sides(&source, self.header, &self.captured)?
-        };
         let is_sound = self.captured.iter().flatten().all(ScanValue::is_well_formed);
-        scan.with_sides(sides, self.hulls as usize)
-            .filter(|scan| is_sound && ScanSummary::of(scan) == self.summary)
+        let fitted = |scan: Scan| {
+            let sides = self.sides.iter().map(|(first, last)| *first..=*last).collect();
+            scan.with_sides(sides, self.hulls as usize)
+                .filter(|scan| is_sound && ScanSummary::of(scan) == self.summary)
+        };
+        // A request that keeps plain sums has other passes or more sides than running sums allow.
+        fitted(Self::scan_without_sides(&source, self.header, &self.captured)?)
+            .or_else(|| fitted(Self::plain_scan_without_sides(&source, self.header, &self.captured)?))
     }
 
     /// Returns the scan for the fields `header` and `captured` of a request.
