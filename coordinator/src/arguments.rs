@@ -2,6 +2,7 @@
 //! `--help`, and `make manual` copies them to docs/reference.
 
 use std::{
+    ffi::OsString,
     net::SocketAddr,
     num::{NonZeroU32, NonZeroU64},
     ops::RangeInclusive,
@@ -241,6 +242,21 @@ pub enum CoordinatorCommand {
     /// Delete a key and its agreed value
     #[command(after_help = examples::DELETE)]
     Delete(Delete),
+    /// Run a command while holding a lock
+    ///
+    /// Those that wait for a lock get it in the order in which they asked. The command finds a number in
+    /// QUORATE_LOCK_NUMBER, which is higher than that of every earlier holder. The lock ends with its holder:
+    /// if no leader confirms it in time, the command is stopped before another holder gets the lock.
+    ///
+    /// The exit code is that of the command. It is 4 if the lock was lost, and 5 if --wait has run out.
+    #[command(after_help = examples::LOCK)]
+    Lock(Lock),
+    /// List the shards of a prefix with their owners and backups, or shard or free a prefix
+    ///
+    /// Under a sharded prefix, each key has one owner, who alone may change it. Programs become owners by
+    /// joining the prefix, with the Python client or over HTTP.
+    #[command(after_help = examples::SHARDS)]
+    Shards(Shards),
     /// Simulate the vote with lying workers and a bad network
     ///
     /// The command needs no cluster. By default it shows a few rounds of voting in one simulated cluster.
@@ -669,6 +685,47 @@ pub struct Delete {
     #[arg(long, value_name = "N")]
     pub if_version: Option<u64>,
     /// Print one JSON object
+    #[arg(long)]
+    pub json: bool,
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+#[derive(Debug, Args)]
+pub struct Lock {
+    /// The name of the lock. It has nothing to do with an agreed value of the same name
+    pub key: String,
+    /// Pass the lock on after this time without a heartbeat, from 1s to 1h [default: 10s]
+    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+    pub ttl: Option<Duration>,
+    /// Give up if the lock is not free within this time. With `0s`, do not wait at all
+    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+    pub wait: Option<Duration>,
+    /// The name that those who wait see as the holder [default: the host name and the process id]
+    #[arg(long = "name", value_name = "NAME")]
+    pub holder: Option<String>,
+    /// Run the command as the guard of another `coordinator lock`, which has opened these descriptors
+    #[arg(long, hide = true, num_args = 2)]
+    pub guard: Option<Vec<i32>>,
+    /// The program to run, and its arguments
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    pub command: Vec<OsString>,
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+#[derive(Debug, Args)]
+pub struct Shards {
+    /// A prefix that ends with `/` [default: all sharded prefixes]
+    pub prefix: Option<String>,
+    /// Shard the prefix before anybody joins it. Only the cluster's owner may shard a prefix that has the
+    /// keys of other clients
+    #[arg(long, requires = "prefix")]
+    pub create: bool,
+    /// End the prefix's participants, and let any client change its keys again. The values stay
+    #[arg(long, requires = "prefix", conflicts_with_all = ["create", "json"])]
+    pub free: bool,
+    /// Print a JSON array with an object for each shard
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]

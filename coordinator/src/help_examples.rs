@@ -303,8 +303,22 @@ pub(crate) const GET: &str = "Examples:
   coordinator get team/budget --json";
 
 pub(crate) const DELETE: &str = "Examples:
-  # Release a lock
-  coordinator delete team/lock";
+  # Delete a key
+  coordinator delete team/budget";
+
+pub(crate) const LOCK: &str = "Examples:
+  # Let only one machine at a time publish the results
+  coordinator lock team/publish -- ./publish.sh
+
+  # Skip the backup if another machine is making it
+  coordinator lock team/backup --wait 0s -- ./backup.sh";
+
+pub(crate) const SHARDS: &str = "Examples:
+  # Show who owns the keys under world/
+  coordinator shards world/
+
+  # Let any client change these keys again
+  coordinator shards world/ --free";
 
 pub(crate) const SIMULATE: &str = "Examples:
   # Show three rounds in which two of seven workers are faulty

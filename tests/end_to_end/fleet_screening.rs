@@ -315,8 +315,12 @@ fn a_screening_is_refused_while_a_standby_could_not_read_its_records() {
         let hello = Hello::new(None, Introduction::Client);
         let mut control = standby.open_stream(&Opening::Control(hello)).await.expect("a first stream");
         let _: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
-        let follow =
-            Request::FollowLedger { copy: Frontier::default().root(), awaited_bytes: 0, reads_units: false };
+        let follow = Request::FollowLedger {
+            copy: Frontier::default().root(),
+            awaited_bytes: 0,
+            reads_units: false,
+            reads_participants: false,
+        };
         let mut stream = standby.open_stream(&Opening::Request(follow)).await.expect("a stream");
         // Any answer shows that the coordinator has seen the request.
         let _ = stream.reader.require_within::<Response>(TIMEOUT).await;

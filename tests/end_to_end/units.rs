@@ -225,7 +225,8 @@ fn an_earlier_client_is_sent_no_entry_about_units() {
     // This reply waits for the commit.
     assert_eq!(cluster.worker_status("rack")["faulty_units"][0]["unit"], "gpu 1");
     for reads_units in [false, true] {
-        let selection = EntrySelection { job: None, from: 0, last: None, reads_units };
+        let selection =
+            EntrySelection { job: None, from: 0, last: None, reads_units, reads_participants: false };
         let page = request_as_operator(&cluster, Request::List(selection)).expect("a list");
         assert_eq!(String::from_utf8_lossy(&page).contains("UnitQuarantined"), reads_units);
     }
@@ -235,7 +236,10 @@ fn an_earlier_client_is_sent_no_entry_about_units() {
 fn no_entry_about_units_is_written_after_an_earlier_standby_has_connected() {
     let cluster = Cluster::start();
     let copy = TreeRoot { size: 0, root: Digest([0; 32]) };
-    request_as_operator(&cluster, Request::FollowLedger { copy, awaited_bytes: 0, reads_units: false });
+    request_as_operator(
+        &cluster,
+        Request::FollowLedger { copy, awaited_bytes: 0, reads_units: false, reads_participants: false },
+    );
     let mut rack = ScriptedWorker::join(&cluster.token("rack", &[]), &[Unit::Gpu(1)]);
     assert_eq!(rack.next_avoid(), []);
 }

@@ -21,6 +21,7 @@ const PURE: &[(&str, &str)] = &[
     ("quorate-vote", "crates/cluster/vote/"),
     ("quorate-driver", "crates/cluster/driver/"),
     ("quorate-roles", "crates/cluster/roles/"),
+    ("quorate-shards", "crates/cluster/shards/"),
     ("quorate-simulator", "crates/cluster/simulator/"),
 ];
 

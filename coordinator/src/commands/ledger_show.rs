@@ -62,7 +62,13 @@ fn show_stopped(arguments: &LedgerShow, reader: &LedgerReader) -> Result<(), Com
 }
 
 fn selection(arguments: &LedgerShow, job: Option<JobId>) -> EntrySelection {
-    EntrySelection { job, from: arguments.from, last: arguments.last, reads_units: true }
+    EntrySelection {
+        job,
+        from: arguments.from,
+        last: arguments.last,
+        reads_units: true,
+        reads_participants: true,
+    }
 }
 
 fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {

@@ -15,6 +15,7 @@ mod ledger;
 mod ledger_archive;
 mod ledger_show;
 mod ledger_view;
+mod lock;
 mod members;
 mod nodes;
 mod pause;
@@ -28,6 +29,7 @@ mod rotate_key;
 mod screen;
 mod serve;
 mod session;
+mod shards;
 mod simulate;
 mod simulate_peers;
 mod simulation_report;
@@ -88,6 +90,8 @@ fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
         | CoordinatorCommand::Propose(_)
         | CoordinatorCommand::Get(_)
         | CoordinatorCommand::Delete(_)
+        | CoordinatorCommand::Lock(_)
+        | CoordinatorCommand::Shards(_)
         | CoordinatorCommand::Remove(_)
         | CoordinatorCommand::Abandon(_)
         | CoordinatorCommand::Forget(_)
@@ -131,6 +135,8 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Propose(arguments) => agreed::propose(arguments).await,
         CoordinatorCommand::Get(arguments) => agreed::get(arguments).await,
         CoordinatorCommand::Delete(arguments) => agreed::delete(arguments).await,
+        CoordinatorCommand::Lock(arguments) => Box::pin(lock::run(arguments)).await,
+        CoordinatorCommand::Shards(arguments) => shards::run(arguments).await,
         CoordinatorCommand::Example(arguments) => example::run(&arguments),
         CoordinatorCommand::Check(arguments) => check::run(&arguments),
         CoordinatorCommand::Ask(arguments) => Ok(ask::run(arguments).await),

@@ -102,6 +102,8 @@ pub(super) struct MemberService {
     pub(super) health: watch::Sender<Health>,
     /// Whether the last answer of every other member said that it can decode the entries about units.
     pub(super) members_read_units: AtomicBool,
+    /// Whether the last answer of some member said that it cannot decode the entries about participants.
+    pub(super) has_member_without_participants: AtomicBool,
     roster: KnownRoster,
     /// Serves the links of peers. It is that of the last term in which this coordinator has led.
     pub(super) links: watch::Sender<Option<LinkServer>>,
@@ -132,6 +134,7 @@ impl MemberService {
             role,
             health: watch::Sender::default(),
             members_read_units: AtomicBool::new(false),
+            has_member_without_participants: AtomicBool::new(false),
             roster,
             links: watch::Sender::new(None),
         })
@@ -292,6 +295,7 @@ impl MemberService {
             now_ms: unix_now_ms(),
             moved_to: moved.map(|moved| moved.address),
             reads_units: true,
+            reads_participants: true,
             tcp: self.tcp.own_tcp(),
         }
     }
@@ -650,6 +654,10 @@ impl MemberGroup for MemberService {
 
     fn health(&self) -> Health {
         self.health.borrow().clone()
+    }
+
+    fn may_all_read_participants(&self) -> bool {
+        !self.has_member_without_participants.load(Ordering::Relaxed)
     }
 
     fn all_read_units(&self) -> bool {

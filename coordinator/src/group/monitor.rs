@@ -1,7 +1,7 @@
 //! Measures the coordinator's [`Health`], and logs each warning when it appears and when it is resolved.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError, atomic::Ordering},
     time::Duration,
@@ -28,6 +28,7 @@ use super::{
 };
 use crate::server::{
     core::{CoreEvent, CoreRequest},
+    history::KnownEntries,
     member_group::MemberGroup,
 };
 
@@ -50,7 +51,7 @@ pub(super) async fn run(service: &MemberService, state_dir: &Path) {
 async fn probe_members(service: &MemberService) {
     let mut failing_since: BTreeMap<u64, Instant> = BTreeMap::new();
     // A member that is away counts as what it last said.
-    let mut unit_readers: BTreeSet<u64> = BTreeSet::new();
+    let mut known_entries: BTreeMap<u64, KnownEntries> = BTreeMap::new();
     loop {
         sleep(PERIOD).await;
         let Some(group) = service.group() else { continue };
@@ -65,13 +66,9 @@ async fn probe_members(service: &MemberService) {
         let mut away = Vec::new();
         let mut clock_offsets_ms = BTreeMap::new();
         for (probed, member) in probes.join_all().await {
-            if let ProbeResult::Reachable { clock_offset_ms, reads_units, tcp } = probed {
+            if let ProbeResult::Reachable { clock_offset_ms, known, tcp } = probed {
                 service.tcp.record(&member.address, tcp);
-                if reads_units {
-                    unit_readers.insert(member.number);
-                } else {
-                    unit_readers.remove(&member.number);
-                }
+                known_entries.insert(member.number, known);
                 failing_since.remove(&member.number);
                 clock_offsets_ms.extend(clock_offset_ms.map(|offset_ms| (member.address, offset_ms)));
             } else if failing_since.entry(member.number).or_insert_with(Instant::now).elapsed() >= AWAY_AFTER
@@ -79,8 +76,12 @@ async fn probe_members(service: &MemberService) {
                 away.push(member);
             }
         }
-        let all_read_units = other_members(&group).iter().all(|member| unit_readers.contains(&member.number));
+        let answers: Vec<_> =
+            other_members(&group).iter().map(|member| known_entries.get(&member.number)).collect();
+        let all_read_units = answers.iter().all(|known| known.is_some_and(|known| known.reads_units));
         service.members_read_units.store(all_read_units, Ordering::Relaxed);
+        let has_earlier_member = answers.iter().flatten().any(|known| !known.reads_participants);
+        service.has_member_without_participants.store(has_earlier_member, Ordering::Relaxed);
         let voters = |members: &[Member]| members.iter().filter(|member| member.votes).count();
         let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
         service.health.send_modify(|health| {
@@ -93,7 +94,7 @@ async fn probe_members(service: &MemberService) {
 
 enum ProbeResult {
     Unreachable,
-    Reachable { clock_offset_ms: Option<i64>, reads_units: bool, tcp: Option<String> },
+    Reachable { clock_offset_ms: Option<i64>, known: KnownEntries, tcp: Option<String> },
 }
 
 async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
@@ -102,7 +103,7 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     let sent = Instant::now();
     let limit = PROBE_TIMEOUT + 2 * connection.round_trip_time();
     match timeout(limit, call(&connection, GroupRequest::Probe { member: group.member(), address })).await {
-        Ok(Ok(GroupResponse::Probed { now_ms, moved_to, reads_units, tcp })) => {
+        Ok(Ok(GroupResponse::Probed { now_ms, moved_to, reads_units, reads_participants, tcp })) => {
             if let Some(address) = moved_to {
                 group.note_reached_at(member.number, address);
             }
@@ -110,13 +111,13 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
             let is_fresh = sent.elapsed() <= PROBE_TIMEOUT;
             ProbeResult::Reachable {
                 clock_offset_ms: is_fresh.then(|| now_ms.wrapping_sub(unix_now_ms()).cast_signed()),
-                reads_units,
+                known: KnownEntries { reads_units, reads_participants },
                 tcp,
             }
         }
         // A member that does not know the request ends the stream.
         Ok(_) if connection.close_reason().is_none() => {
-            ProbeResult::Reachable { clock_offset_ms: None, reads_units: false, tcp: None }
+            ProbeResult::Reachable { clock_offset_ms: None, known: KnownEntries::default(), tcp: None }
         }
         _ => ProbeResult::Unreachable,
     }

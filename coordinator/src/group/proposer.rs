@@ -22,7 +22,7 @@ use crate::server::local_ledger::LocalLedger;
 const MERGE_BYTES: usize = 256 * 1024;
 /// A larger batch is split into several proposals.
 const PROPOSAL_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The estimated size of an entry, without the job text.
+/// The estimated size of an entry, without its job text or value.
 const ENTRY_BYTES: usize = 1024;
 
 /// The `Committer` of a group's leader. It queues batches for the proposal task.
@@ -150,6 +150,7 @@ fn entry_bytes(entry: &Entry) -> usize {
     ENTRY_BYTES
         + match &entry.record {
             Record::Submitted(submitted) => submitted.text.len(),
+            Record::Agreed(agreed) => agreed.value.as_ref().map_or(0, String::len),
             _ => 0,
         }
 }

@@ -5,6 +5,7 @@ mod inspection;
 mod job_list;
 pub(crate) mod listing;
 mod outcomes;
+mod participants;
 mod pieces;
 mod reports;
 mod results;
@@ -48,11 +49,11 @@ use wire::{
     status::JobProgress,
 };
 
-use self::reports::ResultParts;
+use self::{participants::StandingStreams, reports::ResultParts};
 use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
-    history::{ReleaseCounts, plan_for_earlier_versions},
+    history::{KnownEntries, ReleaseCounts, plan_for_earlier_versions},
     member_group::{MemberChangeError, MemberGroup, RotationError},
     queries,
     refusal::RequestRefusal,
@@ -119,6 +120,7 @@ pub(crate) async fn serve(
     shared: &ServerContext,
     tasks: &TaskTracker,
 ) {
+    let standing = Arc::new(StandingStreams::new(connection.clone()));
     loop {
         let mut stream = match connection.accept_stream().await {
             Ok(stream) => stream,
@@ -126,12 +128,13 @@ pub(crate) async fn serve(
         };
         let shared = shared.clone();
         let connection = connection.clone();
+        let standing = Arc::clone(&standing);
         let watched = connection.clone();
         let stop = shared.stop.clone();
         let answer = task::boxed(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => {
-                    match handle_request(&mut stream, request, &connection, &shared).await {
+                    match handle_request(&mut stream, request, &connection, &standing, &shared).await {
                         Err(ClientRequestError::Refused(refusal)) => {
                             finish(&mut stream, &refusal.to_response(reads_codes)).await
                         }
@@ -171,6 +174,7 @@ async fn handle_request(
     stream: &mut Stream,
     request: Request,
     connection: &Connection,
+    standing: &StandingStreams,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     let client = connection.peer();
@@ -306,8 +310,8 @@ async fn handle_request(
         }
         Request::RotateKey => rotate_key(connection, shared).await?,
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
-        Request::FollowLedger { copy, awaited_bytes, reads_units } => {
-            let _counted = shared.followers.count_standby(reads_units);
+        Request::FollowLedger { copy, awaited_bytes, reads_units, reads_participants } => {
+            let _counted = shared.followers.count_standby(KnownEntries { reads_units, reads_participants });
             let ledger = shared.ledger.clone();
             let progress = shared.progress.clone();
             let source = standby::StandbySource { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
@@ -339,6 +343,13 @@ async fn handle_request(
         }
         Request::AgreedHistory { prefix, from } => {
             agreed::history::send_values(stream, prefix, ChangeScope::History { from }, shared).await?
+        }
+        Request::Participant(request) => {
+            return Box::pin(participants::serve_participant(stream, request, client, standing, shared))
+                .await;
+        }
+        Request::Prefix(request) => {
+            return Box::pin(participants::serve_prefix(stream, request, requester, standing, shared)).await;
         }
         Request::Units(worker) => {
             let units = call_core(shared, |reply| CoreRequest::Units { worker, reply }).await?;
@@ -394,6 +405,17 @@ fn membership_response(changed: Result<(), MemberChangeError>) -> Result<Respons
 async fn finish(stream: &mut Stream, response: &Response) -> Result<(), ClientRequestError> {
     stream.writer.feed(response).await?;
     Ok(stream.writer.finish().await?)
+}
+
+/// Confirms that the core has every entry that was committed before this call.
+async fn confirm_current(shared: &ServerContext) -> Result<(), ClientRequestError> {
+    let is_current = shared.read_only || shared.confirm_leadership().await;
+    if is_current { Ok(()) } else { Err(ClientRequestError::NoMajority) }
+}
+
+/// A confirmation may be that of a later term of this coordinator, which begins only after this one has stopped.
+fn check_same_term(shared: &ServerContext) -> Result<(), ClientRequestError> {
+    if shared.stop.is_cancelled() { Err(ClientRequestError::NoMajority) } else { Ok(()) }
 }
 
 async fn call_core<T>(

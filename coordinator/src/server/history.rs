@@ -50,35 +50,69 @@ pub(crate) fn snapshot_response() -> GroupResponse {
     GroupResponse::Memory { length_bytes: 0, entries: 0 }
 }
 
-/// Knows whether a member or a standby follows this ledger that would stop at an entry about units.
+/// The later kinds of entries that a member or a standby can decode.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct KnownEntries {
+    pub(crate) reads_units: bool,
+    pub(crate) reads_participants: bool,
+}
+
+/// Knows whether a member or a standby follows this ledger that would stop at an entry of a later kind.
 pub(crate) struct FollowerReleases {
     group: Option<Arc<dyn MemberGroup>>,
-    /// The number of such standbys that are connected.
-    earlier_standbys: AtomicU32,
+    without_units: EarlierStandbys,
+    without_participants: EarlierStandbys,
+}
+
+/// The standbys that cannot decode one kind of entries.
+#[derive(Default)]
+struct EarlierStandbys {
+    connected: AtomicU32,
     /// Whether the last standby to connect was one. It may only have lost its connection.
-    was_last_standby_earlier: AtomicBool,
+    was_last: AtomicBool,
 }
 
 /// Keeps an earlier standby in the count until it is dropped.
 pub(crate) struct CountedStandby<'a>(&'a AtomicU32);
 
-impl FollowerReleases {
-    pub(crate) fn new(group: Option<Arc<dyn MemberGroup>>) -> Self {
-        Self { group, earlier_standbys: AtomicU32::new(0), was_last_standby_earlier: AtomicBool::new(false) }
-    }
-
-    pub(crate) fn count_standby(&self, reads_units: bool) -> Option<CountedStandby<'_>> {
-        self.was_last_standby_earlier.store(!reads_units, Ordering::Relaxed);
-        (!reads_units).then(|| {
-            self.earlier_standbys.fetch_add(1, Ordering::Relaxed);
-            CountedStandby(&self.earlier_standbys)
+impl EarlierStandbys {
+    fn count(&self, is_earlier: bool) -> Option<CountedStandby<'_>> {
+        self.was_last.store(is_earlier, Ordering::Relaxed);
+        is_earlier.then(|| {
+            self.connected.fetch_add(1, Ordering::Relaxed);
+            CountedStandby(&self.connected)
         })
     }
 
+    fn are_absent(&self) -> bool {
+        self.connected.load(Ordering::Relaxed) == 0 && !self.was_last.load(Ordering::Relaxed)
+    }
+}
+
+impl FollowerReleases {
+    pub(crate) fn new(group: Option<Arc<dyn MemberGroup>>) -> Self {
+        Self {
+            group,
+            without_units: EarlierStandbys::default(),
+            without_participants: EarlierStandbys::default(),
+        }
+    }
+
+    pub(crate) fn count_standby(&self, known: KnownEntries) -> [Option<CountedStandby<'_>>; 2] {
+        [
+            self.without_units.count(!known.reads_units),
+            self.without_participants.count(!known.reads_participants),
+        ]
+    }
+
     pub(crate) fn all_read_units(&self) -> bool {
-        self.earlier_standbys.load(Ordering::Relaxed) == 0
-            && !self.was_last_standby_earlier.load(Ordering::Relaxed)
-            && self.group.as_ref().is_none_or(|group| group.all_read_units())
+        self.without_units.are_absent() && self.group.as_ref().is_none_or(|group| group.all_read_units())
+    }
+
+    /// A member that has not answered yet counts as upgraded, so that locks work while a member is down.
+    pub(crate) fn may_all_read_participants(&self) -> bool {
+        self.without_participants.are_absent()
+            && self.group.as_ref().is_none_or(|group| group.may_all_read_participants())
     }
 }
 

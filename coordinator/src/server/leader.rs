@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     ServeError, ServerContext, ServerOptions, core::Core, delisting, eviction, files::FileKeeper, history,
-    local_ledger::StateLocation, member_group::MemberGroup,
+    local_ledger::StateLocation, member_group::MemberGroup, silence,
 };
 
 /// A coordinator during one term as leader.
@@ -55,7 +55,8 @@ impl Leader {
         };
         let delisting =
             core_ended.run_until_cancelled(async { delisting::run(&shared, remove_after?).await });
-        let (result, (), _) = tokio::join!(vote, eviction::run(&shared, &core_ended), delisting);
+        let silence = core_ended.run_until_cancelled(silence::run(&shared));
+        let (result, ..) = tokio::join!(vote, eviction::run(&shared, &core_ended), delisting, silence);
         FileKeeper::new(shared.ledger.clone()).drop_holders();
         result
     }

@@ -152,6 +152,9 @@ pub trait MemberGroup: Send + Sync {
     /// Returns whether every other member has said that it can decode the entries about units.
     fn all_read_units(&self) -> bool;
 
+    /// Returns whether no other member has said that it cannot decode the entries about participants.
+    fn may_all_read_participants(&self) -> bool;
+
     /// Starts transferring the leadership to the member at `address`.
     ///
     /// # Errors

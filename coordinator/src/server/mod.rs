@@ -20,6 +20,7 @@ mod piece_holders;
 mod proofs;
 mod queries;
 pub mod refusal;
+mod silence;
 pub mod state;
 mod unit_queries;
 pub mod witnesses;
@@ -124,6 +125,8 @@ pub struct ServerContext {
     pub agreed: watch::Sender<()>,
     /// Wakes the eviction after a job has ended or the limit for results has changed.
     pub values_changed: Arc<Notify>,
+    /// Wakes the search for silent participants after one has joined.
+    pub arrivals: Arc<Notify>,
     /// The limit for results, unless the cluster has agreed on another.
     pub keep_bytes: u64,
     /// The other coordinators of the group. `None` if this coordinator cannot be part of one.
@@ -171,6 +174,7 @@ impl ServerContext {
             progress: ledger.progress(),
             agreed: watch::Sender::new(()),
             values_changed: Arc::default(),
+            arrivals: Arc::default(),
             keep_bytes: options.keep_bytes,
             followers: Arc::new(history::FollowerReleases::new(group.clone())),
             group,
@@ -184,6 +188,14 @@ impl ServerContext {
             stop: stop.clone(),
         };
         Ok((shared, queue))
+    }
+
+    /// Returns whether a majority confirms that this coordinator still leads.
+    async fn confirm_leadership(&self) -> bool {
+        match &self.group {
+            Some(group) => group.confirm_leadership().await,
+            None => true,
+        }
     }
 
     /// Returns the last durable head of the ledger as a blob.

@@ -7,13 +7,16 @@ use job::JobFileErrors;
 use ledger::{LedgerError, certificate::CertificateError};
 use record::{
     agreed::ProposalError,
+    participation::ParticipationError,
     setting::{ClusterSetting, ON},
 };
 use transport::FrameError;
 use vote::Rejected;
 use wire::{
     ids::JobId,
-    limits::{JOB_FILES_HELD_BYTES, PIECE_BYTES_MAX, PIECES_OPEN, SHARE_MAX},
+    limits::{
+        JOB_FILES_HELD_BYTES, PIECE_BYTES_MAX, PIECES_OPEN, SHARDS_MAX, SHARE_MAX, STANDING_STREAMS_MAX,
+    },
     message::Response,
     refusal::{Refusal, RefusalCode},
 };
@@ -152,6 +155,42 @@ pub enum RequestRefusal {
     NoShare { key: String },
     #[error("`{key}` must be `{ON}` or empty")]
     NoSwitch { key: String },
+
+    // Participants and sharded prefixes.
+    #[error(transparent)]
+    Participation(#[from] ParticipationError),
+    #[error("the request is not signed with the key of the participant that it names")]
+    NoParticipantProof,
+    #[error(transparent)]
+    Batch(Refusal),
+    #[error("this participant has joined a lock, and owns no keys")]
+    NoShard,
+    #[error(
+        "`{prefix}` has keys that others have written, such as `{key}`, so only the cluster's owner may shard it: run \
+         `coordinator shards {prefix} --create` on the machine with the coordinator's state directory"
+    )]
+    ForeignKeys { prefix: String, key: String },
+    #[error(
+        "only the cluster's owner may free `{0}`, because it has participants or another client has sharded it: run \
+         the command on the machine with the coordinator's state directory"
+    )]
+    MayNotFree(String),
+    #[error("`{0}` has {SHARDS_MAX} shards and participants, which is the limit for one prefix")]
+    TooManyShards(String),
+    #[error(
+        "the cluster has {all} participants, which is the limit for `{operator}`, who has {own} of them; wait for one \
+         to leave"
+    )]
+    TooManyParticipants { all: usize, operator: String, own: usize },
+    #[error(
+        "{all} prefixes are sharded, which is the limit for `{operator}`, who has {own} of them; free one with \
+         `coordinator shards PREFIX --free`"
+    )]
+    TooManyPrefixes { all: usize, operator: String, own: usize },
+    #[error("one connection may follow {STANDING_STREAMS_MAX} prefixes and locks at once")]
+    TooManyStandingStreams,
+    #[error("a member or standby is too old to read the records of locks and shards; upgrade them all first")]
+    FollowerKnowsNoParticipants,
 }
 
 impl RequestRefusal {
@@ -171,11 +210,19 @@ impl RequestRefusal {
             | Self::OperatorScreening
             | Self::NotSubmitter { .. }
             | Self::OperatorSetting { .. }
+            | Self::NoParticipantProof
+            | Self::ForeignKeys { .. }
+            | Self::MayNotFree(_)
+            | Self::Participation(ParticipationError::Signature(_) | ParticipationError::Settings)
             | Self::OwnKey => RefusalCode::Forbidden,
             Self::OverLimit { .. }
             | Self::TooManyJobs { .. }
             | Self::TooManyFileBytes { .. }
             | Self::TooManyPieces
+            | Self::TooManyShards(_)
+            | Self::TooManyParticipants { .. }
+            | Self::TooManyPrefixes { .. }
+            | Self::TooManyStandingStreams
             | Self::Proposal(ProposalError::Full) => RefusalCode::OverLimit,
             Self::NotText(_)
             | Self::JobFile(_)
@@ -191,6 +238,11 @@ impl RequestRefusal {
             Self::ValueRemoved { .. } | Self::FileRemoved { .. } => RefusalCode::Removed,
             Self::Proposal(ProposalError::NoValue { .. }) => RefusalCode::NoValue,
             Self::Proposal(ProposalError::Version { .. }) => RefusalCode::VersionMismatch,
+            Self::Proposal(ProposalError::Sharded { .. }) | Self::NoShard => RefusalCode::NotOwner,
+            Self::Participation(ParticipationError::Absent(_)) => RefusalCode::ParticipantEnded,
+            Self::Participation(ParticipationError::NotSharded(_)) => RefusalCode::NotFound,
+            Self::Participation(_) => RefusalCode::Invalid,
+            Self::Batch(refusal) => refusal.code,
             _ => RefusalCode::Other,
         }
     }

@@ -193,6 +193,7 @@ pub fn requests() -> Vec<Request> {
             copy: TreeRoot { size: 7, root: Digest([8; 32]) },
             awaited_bytes: 9,
             reads_units: true,
+            reads_participants: true,
         },
         Request::Members,
         Request::Peers,
@@ -205,7 +206,13 @@ pub fn requests() -> Vec<Request> {
         Request::FinishScreening(job),
         Request::HandOver("a:1".to_owned()),
         Request::FindJob("pi".to_owned()),
-        Request::List(EntrySelection { job: None, from: 1, last: Some(2), reads_units: true }),
+        Request::List(EntrySelection {
+            job: None,
+            from: 1,
+            last: Some(2),
+            reads_units: true,
+            reads_participants: true,
+        }),
         Request::Entry(Some(7)),
         Request::ListAgreed("team/".to_owned()),
         Request::AgreedHistory { prefix: "team/".to_owned(), from: 7 },
@@ -262,7 +269,13 @@ pub fn group_responses() -> Vec<GroupResponse> {
         GroupResponse::Refused("why".to_owned()),
         GroupResponse::Files { length_bytes: 9, is_complete: true },
         GroupResponse::Cosigned(signed),
-        GroupResponse::Probed { now_ms: 1, moved_to: Some("a:1".to_owned()), reads_units: true, tcp: None },
+        GroupResponse::Probed {
+            now_ms: 1,
+            moved_to: Some("a:1".to_owned()),
+            reads_units: true,
+            reads_participants: true,
+            tcp: None,
+        },
         GroupResponse::Memory { length_bytes: 9, entries: 7 },
     ]
 }

@@ -1,6 +1,10 @@
 //! Renders the cluster's status as Prometheus metrics.
 
-use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
+use std::{
+    collections::BTreeMap,
+    fmt::{Display, Write as _},
+    time::Duration,
+};
 
 use wire::{
     health::Health,
@@ -178,7 +182,7 @@ pub(crate) fn warnings_text(warnings: &BTreeMap<String, String>, is_stale: bool)
         "stale",
         "gauge",
         "Whether no leader answers.",
-        &[(String::new(), is_stale.into())],
+        &[(String::new(), u64::from(is_stale))],
     );
     let titles: Vec<_> =
         warnings.keys().map(|title| (format!("{{title=\"{}\"}}", escaped(title)), 1)).collect();
@@ -243,11 +247,11 @@ pub(crate) fn health_text(health: &Health) -> String {
 pub(crate) fn units_text(fleet: Option<&FleetUnits>) -> String {
     let known = fleet.filter(|fleet| fleet.unavailable.is_none());
     let mut text = String::new();
-    let is_known = [(String::new(), known.is_some().into())];
+    let is_known = [(String::new(), u64::from(known.is_some()))];
     write_metric(&mut text, "units_known", "gauge", "Whether the coordinator lists its units.", &is_known);
     let workers = known.map_or(&[][..], |fleet| &fleet.workers);
     let totals = VERDICTS.map(|verdict| {
-        let total = workers.iter().map(|worker| units_with(worker, verdict)).sum();
+        let total: u64 = workers.iter().map(|worker| units_with(worker, verdict)).sum();
         (format!("{{{}}}", verdict_label(verdict)), total)
     });
     let totals = if known.is_some() { &totals[..] } else { &[] };
@@ -325,7 +329,13 @@ fn address_label(address: &str) -> String {
     format!("{{address=\"{}\"}}", escaped(address))
 }
 
-pub(super) fn write_metric(text: &mut String, name: &str, kind: &str, help: &str, values: &[(String, u64)]) {
+pub(super) fn write_metric(
+    text: &mut String,
+    name: &str,
+    kind: &str,
+    help: &str,
+    values: &[(String, impl Display)],
+) {
     // Writing to a string cannot fail.
     let _ = writeln!(text, "# HELP quorate_{name} {help}\n# TYPE quorate_{name} {kind}");
     for (labels, value) in values {

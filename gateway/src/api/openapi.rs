@@ -100,7 +100,7 @@ impl<T: JsonSchema> DescribedArgument for Query<T> {
     }
 }
 
-fn header(name: &str, description: &str) -> Value {
+pub(super) fn header(name: &str, description: &str) -> Value {
     json!({ "name": name, "in": "header", "description": description, "schema": { "type": "string" } })
 }
 

@@ -1,17 +1,15 @@
 //! Describes the bodies of requests for the OpenAPI document. Jobs, certificates and values are parsed as they arrive
 //! and have no type to derive a schema from, so theirs are written out.
 
+use schemars::JsonSchema;
 use serde_json::{Value, json};
 
-use super::{
-    ask::AskBody,
-    openapi::{ApiSchemas, JSON, OCTETS},
-};
+use super::openapi::{ApiSchemas, JSON, OCTETS};
 
 const FORM: &str = "multipart/form-data";
 
-pub(super) fn question(schemas: &mut ApiSchemas) -> Value {
-    json!({ "required": true, "content": { JSON: { "schema": schemas.requests.subschema_for::<AskBody>() } } })
+pub(super) fn typed<T: JsonSchema>(schemas: &mut ApiSchemas) -> Value {
+    json!({ "required": true, "content": { JSON: { "schema": schemas.requests.subschema_for::<T>() } } })
 }
 
 pub(super) fn submitted_job(schemas: &mut ApiSchemas) -> Value {

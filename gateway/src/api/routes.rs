@@ -17,7 +17,7 @@ use super::{
         self, ApiOperation,
         ResponseBody::{self, File, Refusal, Text, Typed},
     },
-    report_parts, request_bodies, runs, staleness,
+    participants, report_parts, request_bodies, runs, shards, staleness,
     state::{ApiResult, ApiState},
     status, units, values,
 };
@@ -108,7 +108,7 @@ fn operations() -> Vec<ApiOperation> {
             .answers("What `coordinator verify` finds, also if the certificate does not hold"),
         ApiOperation::new(Method::POST, "/api/v1/ask", ask::ask)
             .named("ask", "Ask what an expression is; waits for the verdict")
-            .takes(request_bodies::question)
+            .takes(request_bodies::typed::<ask::AskBody>)
             .answers("What the cluster says, and who voted what"),
         ApiOperation::new(Method::GET, "/api/v1/ledger/{position}", status::ledger_entry)
             .named("getLedgerEntry", "An entry of the coordinator's ledger, with its inclusion proof")
@@ -138,6 +138,30 @@ fn operations() -> Vec<ApiOperation> {
             .answers("It was deleted")
             .responds(404, "The key has no value", &[Refusal])
             .responds(412, "The key has another version", &[Refusal]),
+        ApiOperation::new(Method::GET, "/api/v1/shards", shards::list)
+            .named("listShards", "The shards of one prefix, or of all, with their owners and backups")
+            .answers("The shards, by prefix and range"),
+        ApiOperation::new(Method::GET, "/api/v1/shards/updates", shards::updates)
+            .named("followPrefix", "The values and shards of a sharded prefix, and then their changes")
+            .responds(200, "Server-sent events, each with an update or a part of one as JSON", &[EVENTS]),
+        ApiOperation::new(Method::PUT, "/api/v1/participant", participants::join)
+            .named("join", "Join a sharded prefix, or the queue of a lock")
+            .takes(request_bodies::typed::<participants::JoinBody>)
+            .answers("The participant's place"),
+        ApiOperation::new(Method::DELETE, "/api/v1/participant", participants::leave)
+            .named("leave", "Pass the participant's shard or lock on")
+            .responds(204, "It has left", &[]),
+        ApiOperation::new(Method::POST, "/api/v1/participant/heartbeat", participants::heartbeat)
+            .named("sendHeartbeat", "Keep the participant alive")
+            .responds(204, "A leader that a majority confirms has heard it", &[]),
+        ApiOperation::new(Method::GET, "/api/v1/participant/lock", participants::await_lock)
+            .named("awaitLock", "Wait until the participant holds its lock")
+            .answers("It holds the lock")
+            .responds(204, "It has waited for ten seconds, and keeps its place in the queue", &[]),
+        ApiOperation::new(Method::POST, "/api/v1/participant/writes", participants::write)
+            .named("writeOwnedValues", "Change keys of the participant's shard")
+            .takes(request_bodies::typed::<participants::WritesBody>)
+            .answers("Every write that is not listed as refused was agreed"),
         ApiOperation::new(Method::GET, "/api/v1/counts", status::counts)
             .named("listCounts", "What was counted in the last hour, every ten seconds and now")
             .answers("The counts, the oldest first"),

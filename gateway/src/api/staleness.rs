@@ -17,8 +17,8 @@ const STALE_HEADER: &str = "quorate-stale";
 const CURRENT_HEADER: &str = "quorate-current";
 /// The routes that read nothing from the cluster.
 const LOCAL_PATHS: [&str; 2] = ["/api/v1/ready-made", "/api/v1/openapi.json"];
-/// The routes below this path are answered only by a leader.
-const VALUES_PATH: &str = "/api/v1/values";
+/// The routes below these paths are answered only by a leader.
+const LEADER_PATHS: [&str; 3] = ["/api/v1/values", "/api/v1/shards", "/api/v1/participant"];
 
 pub(super) async fn mark_stale(
     State(cluster): State<Arc<ClusterHandle>>,
@@ -27,7 +27,8 @@ pub(super) async fn mark_stale(
 ) -> Response {
     let path = request.uri().path();
     let only_reads = matches!(*request.method(), Method::GET | Method::HEAD);
-    if !only_reads || LOCAL_PATHS.contains(&path) || path.starts_with(VALUES_PATH) {
+    let needs_leader = LEADER_PATHS.iter().any(|leader_path| path.starts_with(leader_path));
+    if !only_reads || LOCAL_PATHS.contains(&path) || needs_leader {
         return next.run(request).await;
     }
     let needs_current = request.headers().contains_key(CURRENT_HEADER);

@@ -6,7 +6,10 @@ use axum::extract::FromRef;
 
 use super::{inspection::Inspector, questions::QuestionLimiter};
 use crate::{
-    cluster::{ClusterHandle, counts::ActivityHistory, units::FleetCache, votes::RecentVotes},
+    cluster::{
+        ClusterHandle, counts::ActivityHistory, prefixes::PrefixMirrors, units::FleetCache,
+        votes::RecentVotes,
+    },
     http::{auth::GatewayAuth, error::ApiError},
     results::{ResultCache, run_feeds::RunFeeds},
 };
@@ -20,6 +23,7 @@ pub(crate) struct ApiState {
     pub(crate) counts: Arc<ActivityHistory>,
     pub(crate) votes: Arc<RecentVotes>,
     pub(crate) fleet: Arc<FleetCache>,
+    pub(crate) prefixes: Arc<PrefixMirrors>,
     pub(crate) questions: Arc<QuestionLimiter>,
     pub(crate) inspector: Arc<Inspector>,
     pub(crate) auth: GatewayAuth,

@@ -22,7 +22,7 @@ use wire::{
 use super::{
     AnyObject,
     metrics::{self, ExtraMetrics},
-    peer_metrics,
+    peer_metrics, shard_metrics,
     state::{ApiResult, ApiState},
 };
 use crate::{
@@ -76,6 +76,7 @@ async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
     Ok(metrics::text(&view, &rest)
         + &metrics::warnings_text(&view.health.warnings(), false)
         + &peer_metrics::text(&view.peers)
+        + &shard_metrics::text(&client.shards(None).await.unwrap_or_default())
         + &metrics::units_text(fleet.as_deref())
         + &health.unwrap_or_default())
 }

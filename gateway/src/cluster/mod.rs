@@ -3,6 +3,7 @@
 pub(crate) mod counts;
 pub(crate) mod outage;
 pub(crate) mod outage_watch;
+pub(crate) mod prefixes;
 pub(crate) mod units;
 mod view;
 pub(crate) mod votes;
@@ -37,6 +38,8 @@ pub(crate) struct ClusterHandle {
     questions: Mutex<Option<Arc<Client>>>,
     changes: Mutex<Option<Arc<Client>>>,
     runs: Mutex<Option<Arc<Client>>>,
+    shards: Mutex<Option<Arc<Client>>>,
+    heartbeats: Mutex<Option<Arc<Client>>>,
     cache: RwLock<ViewCache>,
     /// Allows only one refresh at a time.
     refresh_lock: Mutex<()>,
@@ -68,6 +71,8 @@ impl ClusterHandle {
             questions: Mutex::default(),
             changes: Mutex::default(),
             runs: Mutex::default(),
+            shards: Mutex::default(),
+            heartbeats: Mutex::default(),
             cache: RwLock::default(),
             refresh_lock: Mutex::default(),
             outage: watch::Sender::default(),
@@ -87,7 +92,8 @@ impl ClusterHandle {
             tokio::time::sleep(ROLE_POLL_INTERVAL).await;
             let Some(handle) = handle.upgrade() else { return };
             let holds_key = handle.target.holds_cluster_key() == Some(true);
-            for slot in [&handle.client, &handle.questions, &handle.changes, &handle.runs] {
+            let Self { client, questions, changes, runs, shards, heartbeats, .. } = &*handle;
+            for slot in [client, questions, changes, runs, shards, heartbeats] {
                 // A slot is locked while it connects, and is then looked at in the next turn.
                 let Ok(mut slot) = slot.try_lock() else { continue };
                 if let Some(client) = slot.take_if(|client| client.is_owner() != holds_key)
@@ -128,6 +134,16 @@ impl ClusterHandle {
     /// Returns the connection for requests that wait for runs.
     pub(crate) async fn client_for_runs(&self) -> Result<Arc<Client>, ApiError> {
         self.unless_leaderless(Box::pin(self.connected(&self.runs))).await
+    }
+
+    /// Returns the connection for the requests of participants, except their heartbeats.
+    pub(crate) async fn client_for_shards(&self) -> Result<Arc<Client>, ApiError> {
+        self.unless_leaderless(Box::pin(self.connected(&self.shards))).await
+    }
+
+    /// Returns the connection for heartbeats, which must never queue behind writes that wait for a disk.
+    pub(crate) async fn client_for_heartbeats(&self) -> Result<Arc<Client>, ApiError> {
+        self.unless_leaderless(Box::pin(self.connected(&self.heartbeats))).await
     }
 
     /// Returns a recent view from the leader.

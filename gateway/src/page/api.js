@@ -25,12 +25,12 @@ export async function request(path, options = {}) {
 export const json = async (path) => (await request(`/api/v1/${path}`)).json();
 
 // Passes the answer at `path` to `show` now and every few seconds, until the signal `closed` fires. A refusal is passed as
-// `{ error }`. Such answers grow with a fleet's units, so they are read less often than the rest of the cluster.
-export async function watch(path, closed, show) {
+// `{ error }`. Such answers grow with a fleet's units or shards, so they are read less often than the rest of the cluster.
+export async function watch(path, closed, show, interval = WATCH_MS) {
   if (closed.aborted) return;
   const answer = await json(path).catch((error) => ({ error }));
   if (closed.aborted) return;
-  setTimeout(watch, document.hidden ? 10 * WATCH_MS : WATCH_MS, path, closed, show);
+  setTimeout(watch, document.hidden ? 10 * interval : interval, path, closed, show, interval);
   show(answer);
 }
 

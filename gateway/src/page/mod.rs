@@ -42,6 +42,7 @@ const PAGE_FILES: &[(&str, &str, &str)] = &[
     ("/page/router.js", SCRIPT, include_str!("router.js")),
     ("/page/screening.js", SCRIPT, include_str!("screening.js")),
     ("/page/session.js", SCRIPT, include_str!("session.js")),
+    ("/page/shards.js", SCRIPT, include_str!("shards.js")),
     ("/page/units.js", SCRIPT, include_str!("units.js")),
     ("/page/value.js", SCRIPT, include_str!("value.js")),
     ("/page/vote.js", SCRIPT, include_str!("vote.js")),

@@ -1,6 +1,6 @@
-// The view at `/`: what needs attention, the box, the fleet, and the lists of jobs, workers, votes, coordinators and peers.
+// The view at `/`: what needs attention, the box, the fleet, and the lists of jobs, workers, votes, coordinators, peers and shards.
 
-import { json } from "./api.js";
+import { json, watch } from "./api.js";
 import { endedBadly, isMissing, isSound, isWaiting, openAttention, outvotedLinks, quarantineOf, wasWrong, workerWords } from "./attention.js";
 import { openBox } from "./box.js";
 import { drawRemarks, jobHeadline, reasonOf } from "./conclusion.js";
@@ -10,6 +10,7 @@ import { addList, isNarrowed } from "./list.js";
 import { isStale } from "./outage.js";
 import { PEERS } from "./peers.js";
 import { showRates } from "./rates.js";
+import { SHARDS } from "./shards.js";
 import { countWords, isHeld } from "./units.js";
 import { ballotColour, duration, isDisputed, isOver, pace } from "./words.js";
 
@@ -17,6 +18,7 @@ import { ballotColour, duration, isDisputed, isOver, pace } from "./words.js";
 const ALL_JOBS_INTERVAL_MS = 5_000;
 // How often they are read otherwise, for the older jobs that need attention.
 const ALL_JOBS_IDLE_INTERVAL_MS = 60_000;
+const SHARDS_INTERVAL_MS = 2_000;
 
 // A finished job's conclusion with its remarks, or how far an open one is.
 function result(job) {
@@ -141,6 +143,7 @@ export function openOverview(closed) {
   const setVotes = addList(at("votes-section"), VOTES);
   const setMembers = addList(at("members-section"), MEMBERS);
   const setPeers = addList(at("peers-section"), PEERS);
+  const setShards = addList(at("shards-section"), SHARDS);
   const all = { readAt: -Infinity, jobs: [] };
   let latest = null;
   let outvotedInBox = [];
@@ -179,6 +182,12 @@ export function openOverview(closed) {
     setJobs(jobs);
     showAttention({ ...latest, jobs, outvotedInBox, faultyUnits });
   }
+
+  // Only a leader lists the shards, and one of an earlier version has none.
+  watch("shards", closed, (shards) => {
+    at("shards-section").hidden = !shards.length;
+    setShards(shards.error ? [] : shards);
+  }, SHARDS_INTERVAL_MS);
 
   loadReadyMade();
   return (cluster) => {

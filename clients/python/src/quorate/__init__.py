@@ -9,14 +9,25 @@ Where the gateway cannot be reached, there is an `OSError`.
 
 from ._asyncio import AsyncCluster, AsyncJob, AsyncResult
 from ._blocking import Cluster, Job, Result
-from ._errors import CallError, CannotSendError, QuorateError
+from ._errors import (
+    CallError,
+    CannotSendError,
+    LockLostError,
+    NotOwnerError,
+    QuorateError,
+)
 from ._outcome import Conclusion, Dissenter, LongValue, Run
+from ._participation.locks import AsyncLock, Lock
+from ._participation.participants import AsyncParticipant, Participant
+from ._participation.prefix import Keys, OwnershipChange, RefusedWrite, SharedState
 from ._progress import Search
 from ._rules import Change, Deletion, Snapshot, Value
 
 __all__ = [
     "AsyncCluster",
     "AsyncJob",
+    "AsyncLock",
+    "AsyncParticipant",
     "AsyncResult",
     "CallError",
     "CannotSendError",
@@ -26,11 +37,19 @@ __all__ = [
     "Deletion",
     "Dissenter",
     "Job",
+    "Keys",
+    "Lock",
+    "LockLostError",
     "LongValue",
+    "NotOwnerError",
+    "OwnershipChange",
+    "Participant",
     "QuorateError",
+    "RefusedWrite",
     "Result",
     "Run",
     "Search",
+    "SharedState",
     "Snapshot",
     "Value",
 ]

@@ -25,6 +25,8 @@ from urllib.request import Request
 from ._calls import Calls, Options
 from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
+from ._participation.locks import AsyncLock
+from ._participation.participants import AsyncParticipant
 from ._progress import Search
 from ._rules import (
     SILENCE_S,
@@ -341,3 +343,15 @@ class AsyncCluster:
         It begins with the first change ever, or after `snapshot`. It returns once `until` is true of a change that it has applied.
         """
         return await self._gateway.replicate(prefix, apply, snapshot, until)
+
+    def lock(self, key: str, *, name: str | None = None, ttl: float | None = None, timeout: float | None = None, interrupt: bool = True) -> AsyncLock:
+        """A lock for an `async with` block, as for `Cluster.lock`. The block is cancelled if the lock is lost."""
+        return AsyncLock(self._gateway, key, name=name, ttl=ttl, timeout=timeout, interrupt=interrupt)
+
+    def join(self, prefix: str, *, name: str | None = None, ttl: float | None = None, rejoin: bool = False) -> AsyncParticipant:
+        """A participant as for `Cluster.join`. It joins in `async with`, or when it is awaited."""
+        return AsyncParticipant(self._gateway, prefix, name=name, ttl=ttl, rejoin=rejoin)
+
+    async def shards(self, prefix: str | None = None) -> list[dict[str, Any]]:
+        """The shards of a prefix, or of all, each with `owner`, `backup`, `epoch`, `keys` and `writes_per_second`."""
+        return await self._gateway.shards(prefix)

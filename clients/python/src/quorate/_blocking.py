@@ -19,6 +19,8 @@ from typing import Any, TypeVar
 from ._calls import Calls, Options
 from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
+from ._participation.locks import Lock
+from ._participation.participants import Participant
 from ._progress import Search
 from ._rules import (
     Change,
@@ -289,3 +291,23 @@ class Cluster:
         It begins with the first change ever, or after `snapshot`. It returns once `until` is true of a change that it has applied.
         """
         return complete(self._gateway.replicate(prefix, apply, snapshot, until))
+
+    def lock(self, key: str, *, name: str | None = None, ttl: float | None = None, timeout: float | None = None, interrupt: bool = True) -> Lock:
+        """A lock for a `with` block. Those that wait for it get it in the order in which they asked.
+
+        The lock passes on `ttl` seconds after its holder's last heartbeat, by default 10. Before that, `LockLostError` is raised inside
+        the block, or with `interrupt=False` only at its end. If the lock is not free within `timeout` seconds, there is a `TimeoutError`.
+        """
+        return Lock(self._gateway, key, name=name, ttl=ttl, timeout=timeout, interrupt=interrupt)
+
+    def join(self, prefix: str, *, name: str | None = None, ttl: float | None = None, rejoin: bool = False) -> Participant:
+        """Becomes the owner of a shard of the keys under `prefix`, and gets a copy of all their values.
+
+        The shard passes to its backup at the end of the `with` block, or `ttl` seconds after the last heartbeat, by default 3. With
+        `rejoin`, a participant whose heartbeats were missing joins again.
+        """
+        return Participant(self._gateway, prefix, name=name, ttl=ttl, rejoin=rejoin)
+
+    def shards(self, prefix: str | None = None) -> list[dict[str, Any]]:
+        """The shards of a prefix, or of all, each with `owner`, `backup`, `epoch`, `keys` and `writes_per_second`."""
+        return complete(self._gateway.shards(prefix))

@@ -21,6 +21,17 @@ class CannotSendError(QuorateError):
     """A function, something that it uses, or an input cannot go to the workers. Nothing has run."""
 
 
+class NotOwnerError(QuorateError):
+    """A write was refused, because the participant does not own its key, or has not owned it ever since the write was made."""
+
+
+class LockLostError(QuorateError):
+    """No leader has confirmed a lock in time, so another holder may get it."""
+
+    def __init__(self, reason: str = "the lock is lost, because no leader has confirmed it in time", status: int = 0, code: str = "other") -> None:
+        super().__init__(reason, status, code)
+
+
 class CallError(QuorateError):
     """The workers agree that a function raised an exception, or that its run was stopped."""
 

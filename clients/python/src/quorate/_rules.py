@@ -229,11 +229,12 @@ class Gateway:
 
     def events(self, job: str) -> AsyncGenerator[dict[str, Any], None]:
         """A job's progress as it changes, until it is over or the connection ends."""
-        return self._events(f"{path_of(job)}/events")
+        return self.events_at(f"{path_of(job)}/events")
 
-    async def _events(
+    async def events_at(
         self, path: str, on_open: Callable[[], None] = lambda: None, last_id: int | None = None
     ) -> AsyncGenerator[dict[str, Any], None]:
+        """The server-sent events of one connection."""
         headers = {"Accept": "text/event-stream"}
         if last_id is not None:
             headers["Last-Event-ID"] = str(last_id)
@@ -312,6 +313,9 @@ class Gateway:
     async def values(self, prefix: str) -> builtins.list[Value]:
         return [Value.of(value) for value in await self.list(f"values?prefix={quote(prefix, safe='')}")]
 
+    async def shards(self, prefix: str | None) -> builtins.list[dict[str, Any]]:
+        return await self.list("shards" if prefix is None else f"shards?prefix={quote(prefix, safe='')}")
+
     async def _last_entry(self) -> Snapshot:
         found = json.loads(await self.read("/api/v1/ledger/last"))
         return Snapshot(found["position"], at_ms=found["entry"]["at_ms"])
@@ -363,7 +367,7 @@ class Gateway:
                     await self._check_history(prefix, seen)
                 elif start is None:
                     seen = await self._last_entry()
-                events = self._events(f"/api/v1/values?{query}", on_open, seen.position if seen else None)
+                events = self.events_at(f"/api/v1/values?{query}", on_open, seen.position if seen else None)
                 async for event in events:
                     if "error" in event:
                         raise QuorateError(event["error"], code=event.get("code", "other"))

@@ -8,7 +8,7 @@ from collections.abc import (
     AsyncGenerator,
     AsyncIterator,
     Coroutine,
-    Iterator,
+    Generator,
 )
 from contextlib import asynccontextmanager
 from http.client import HTTPException
@@ -27,7 +27,7 @@ T = TypeVar("T")
 PIECE_BYTES = 1 << 16
 
 
-def _is_local(host: str) -> bool:
+def is_local(host: str) -> bool:
     """Whether a host is this machine, which a proxy would take for itself."""
     try:
         address = ip_address(host.removeprefix("::ffff:"))
@@ -43,23 +43,26 @@ def _direct_opener() -> OpenerDirector:
 
 
 class BlockingConnection:
+    def __init__(self, silence_s: float = SILENCE_S) -> None:
+        self._silence_s = silence_s
+
     @asynccontextmanager
     async def open(self, request: Request) -> AsyncIterator[Answer]:
         try:
-            if _is_local(urlsplit(request.full_url).hostname or ""):
-                answer = _direct_opener().open(request, timeout=SILENCE_S)
+            if is_local(urlsplit(request.full_url).hostname or ""):
+                answer = _direct_opener().open(request, timeout=self._silence_s)
             else:
-                answer = urlopen(request, timeout=SILENCE_S)
+                answer = urlopen(request, timeout=self._silence_s)
         except HTTPError as error:
             answer = error
         with answer:
-            yield Answer(answer.status, answer.reason, _pieces(answer), getattr(answer, "length", None))
+            yield Answer(answer.status, answer.reason, pieces_of(answer), getattr(answer, "length", None))
 
     async def pause(self, seconds: float) -> None:
         time.sleep(seconds)
 
 
-async def _pieces(answer: Any) -> AsyncIterator[bytes]:
+async def pieces_of(answer: Any) -> AsyncIterator[bytes]:
     try:
         while piece := answer.read1(PIECE_BYTES):
             yield piece
@@ -79,7 +82,7 @@ def complete(rule: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a rule waits for something else than its connection")
 
 
-def iterate(items: AsyncGenerator[T, None]) -> Iterator[T]:
+def iterate(items: AsyncGenerator[T, None]) -> Generator[T, None, None]:
     try:
         while True:
             yield complete(items.__anext__())

@@ -18,21 +18,11 @@ use wire::{
     message::Response,
 };
 
-use super::{ClientRequestError, CoreRequest, ServerContext, call_core};
+use super::{ClientRequestError, CoreRequest, ServerContext, call_core, check_same_term, confirm_current};
 use crate::server::{core::Requester, refusal::RequestRefusal};
 
 /// The number of entries that are read in one transaction. Their values take at most 16 MiB.
 const SCANNED_ENTRIES_MAX: u64 = 1024;
-
-/// Confirms that the core has every value that was agreed before this call.
-async fn confirm_current(shared: &ServerContext) -> Result<(), ClientRequestError> {
-    match &shared.group {
-        Some(group) if !shared.read_only && !group.confirm_leadership().await => {
-            Err(ClientRequestError::NoMajority)
-        }
-        _ => Ok(()),
-    }
-}
 
 /// Sets or deletes a value.
 pub(super) async fn propose(
@@ -61,10 +51,7 @@ pub(super) async fn get_with_proof(
     // A value that is read after the request arrived is current if this term still leads after that, so the two overlap.
     let read = async { Ok(read_with_proof(key, shared).await) };
     let ((), response) = tokio::try_join!(confirm_current(shared), read)?;
-    // The confirmation may be that of a later term of this coordinator, which begins only after this one has stopped.
-    if shared.stop.is_cancelled() {
-        return Err(ClientRequestError::NoMajority);
-    }
+    check_same_term(shared)?;
     response
 }
 

@@ -74,6 +74,7 @@ async fn send_pages(
             return Ok(());
         }
         page.retain(|(_, entry)| selection.reads_units || !entry.record.is_about_units());
+        page.retain(|(_, entry)| selection.reads_participants || !entry.record.is_about_participants());
         // A client takes an empty page for the end.
         if page.is_empty() {
             continue;

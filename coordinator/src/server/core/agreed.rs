@@ -3,7 +3,7 @@
 
 use cli::byte_size::ByteSize;
 use record::{
-    agreed::{Proposal, SETTINGS_PREFIX},
+    agreed::{Proposal, ProposalError, SETTINGS_PREFIX},
     ledger::Record,
     setting::{ClusterSetting, ON},
 };
@@ -20,6 +20,9 @@ impl Core {
         by: Requester,
     ) -> Result<AgreedChange, RequestRefusal> {
         let setting = self.check_setting(&proposal, by.unless_owner())?;
+        if let Some(prefix) = self.state().participants().prefix_of(&proposal.key) {
+            return Err(ProposalError::Sharded { prefix: prefix.to_owned(), key: proposal.key }.into());
+        }
         let agreed = self.state().agreed().propose(proposal, by.key)?;
         let key = agreed.key.clone();
         self.record(Record::Agreed(agreed));

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tracing::warn;
 use wire::{digest::Digest, ids::JobId, limits::INLINE_OUTCOME_BYTES_MAX, status::JobProgress};
 
-use super::{Core, jobs::JobRecord};
+use super::{Core, jobs::JobRecord, participation::FeedStep};
 
 /// An action of the core that waits until the preceding entries are committed.
 pub(super) enum DeferredAction {
@@ -23,6 +23,8 @@ pub(super) enum DeferredAction {
     Reply(Box<dyn FnOnce() + Send>),
     /// Announces that an agreed value changed.
     Agreed,
+    /// Tells the followers of a sharded prefix.
+    Feed(String, Box<FeedStep>),
     /// Publishes a job's progress to its watchers.
     Progress(JobId, Box<JobProgress>),
 }
@@ -158,6 +160,7 @@ impl Core {
             DeferredAction::Reply(reply) => reply(),
             DeferredAction::Removed(job) => self.on_removal_committed(job),
             DeferredAction::Agreed => self.on_agreed_committed(),
+            DeferredAction::Feed(prefix, step) => self.participants.feed(prefix, *step),
             DeferredAction::Progress(job, progress) => {
                 if let Some(record) = self.jobs.get(job) {
                     record.progress.publish(*progress);

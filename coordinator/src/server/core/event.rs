@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use client::prefix_feed::PrefixFeed;
 use job::{JobSpec, plan::Plan};
 use ledger::PastJob;
 use record::{
@@ -26,7 +27,9 @@ use wire::{
     ids::JobId,
     message::{AuditOrder, CoordinatorMessage, RunStderr, WorkerIntroduction},
     open_vote::OpenVote,
+    participant::{Application, OwnedWrite, Place, SignedWrites, WriteReceipt},
     refusal::Refusal,
+    shards::{PrefixUpdate, ShardStatus},
     status::{ClientStatus, JobProgress, JobStatus, WorkerStatus},
     unit::{Unit, UnitStatus, WorkerActivity},
 };
@@ -326,6 +329,7 @@ pub enum CoreRequest {
         cursor: ChangeCursor,
         reply: oneshot::Sender<ChangePage>,
     },
+    Participation(Box<ParticipationRequest>),
     /// Records a change of the cluster's key.
     ChangeKey {
         changed: Box<record::ledger::KeyChanged>,
@@ -338,4 +342,73 @@ pub enum CoreRequest {
         /// Resolves when the revocation is committed.
         reply: oneshot::Sender<()>,
     },
+}
+
+/// A request about participants or sharded prefixes. The sender has verified the participant's signature.
+#[derive(Debug)]
+pub enum ParticipationRequest {
+    Join {
+        participant: NodeId,
+        application: Application,
+        client: NodeId,
+        reply: oneshot::Sender<Result<Place, RequestRefusal>>,
+    },
+    Heartbeat {
+        participant: NodeId,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
+    },
+    Leave {
+        participant: NodeId,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
+    },
+    AwaitLock {
+        participant: NodeId,
+        reply: oneshot::Sender<Result<Place, RequestRefusal>>,
+    },
+    Write {
+        signed: SignedWrites,
+        writes: Vec<OwnedWrite>,
+        reply: oneshot::Sender<Result<WriteReceipt, RequestRefusal>>,
+    },
+    /// Looks whether a participant's heartbeat is overdue.
+    Attendance(oneshot::Sender<Attendance>),
+    /// Ends the participants whose heartbeats are overdue.
+    EndSilent,
+    /// Gives every participant a fresh period.
+    RenewAll,
+    /// Lists the shards of one prefix, or of all.
+    Shards {
+        prefix: Option<String>,
+        reply: oneshot::Sender<Result<Vec<ShardStatus>, RequestRefusal>>,
+    },
+    Follow {
+        prefix: String,
+        reply: oneshot::Sender<Result<FollowedPrefix, RequestRefusal>>,
+    },
+    Shard {
+        prefix: String,
+        by: Requester,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
+    },
+    Free {
+        prefix: String,
+        by: Requester,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
+    },
+}
+
+/// Whether the participants' heartbeats arrive.
+#[derive(Debug, Clone, Copy)]
+pub enum Attendance {
+    /// There is no participant.
+    Nobody,
+    Complete,
+    SomeSilent,
+}
+
+/// The committed state of a sharded prefix, and its later updates.
+#[derive(Debug)]
+pub struct FollowedPrefix {
+    pub whole: PrefixUpdate,
+    pub feed: PrefixFeed,
 }

@@ -20,6 +20,7 @@ mod members;
 mod notes;
 mod open_votes;
 mod orders;
+mod participation;
 mod past_jobs;
 mod requests;
 mod retention;
@@ -64,14 +65,15 @@ use self::{
     durable::{DeferredAction, LedgerLog, RowChanges},
     inbox::CoreInbox,
     jobs::JobRecords,
+    participation::LiveParticipants,
     retention::Retention,
     stores::SharedStores,
 };
 use crate::server::{admission::Admission, history::FollowerReleases};
 
 pub use event::{
-    AdmittedJob, AdmittedWorker, CoreEvent, CoreRequest, EvidenceFetched, JobResult, Requester, Submission,
-    SubmitResult, ValidatedMessage,
+    AdmittedJob, AdmittedWorker, Attendance, CoreEvent, CoreRequest, EvidenceFetched, FollowedPrefix,
+    JobResult, ParticipationRequest, Requester, Submission, SubmitResult, ValidatedMessage,
 };
 pub use job_definition::JobDefinition;
 pub(crate) use job_definition::submission_of;
@@ -95,6 +97,7 @@ pub struct Core {
     jobs: JobRecords,
     stores: SharedStores,
     retention: Retention,
+    participants: LiveParticipants,
     /// Wakes the clients that follow agreed values.
     agreed_changes: watch::Sender<()>,
 }

@@ -140,6 +140,7 @@ impl Core {
                 let page = self.state().agreed().page(&cursor, self.state().size());
                 self.reply(reply, page);
             }
+            CoreRequest::Participation(request) => self.on_participation(*request),
             CoreRequest::Revoke { node, reply } => self.revoke(node, reply),
         }
     }
@@ -166,7 +167,7 @@ impl Core {
     }
 
     /// Sends `answer` once all entries recorded so far are committed.
-    fn reply<T: Send + 'static>(&mut self, reply: oneshot::Sender<T>, answer: T) {
+    pub(super) fn reply<T: Send + 'static>(&mut self, reply: oneshot::Sender<T>, answer: T) {
         // The requester may have disconnected.
         self.driver.when_durable(DeferredAction::Reply(Box::new(move || drop(reply.send(answer)))));
     }

@@ -22,6 +22,7 @@ use super::{
     inbox::CoreInbox,
     job_definition::{JobDefinition, PlannedTasks},
     jobs::{JobRecord, JobRecords},
+    participation::LiveParticipants,
     retention::Retention,
     scheduling::submitter,
     stores::SharedStores,
@@ -53,10 +54,13 @@ impl Core {
         let rows = shared.ledger.job_rows()?;
         let last_entry_ms = shared.ledger.head()?.head.at_ms;
         shared.admission.set_members((**applied.state.members()).clone());
+        let clock = TermClock::start(last_entry_ms);
+        let participants =
+            LiveParticipants::new(applied.state.participants(), Arc::clone(&shared.arrivals), clock.now_ms());
         let mut core = Self {
             driver: Driver::new(Machine::new(options.vote, seed)),
             log: LedgerLog::new(log),
-            clock: TermClock::start(last_entry_ms),
+            clock,
             inbox: CoreInbox::new(events, &shared.events),
             admission: Arc::clone(&shared.admission),
             followers: Arc::clone(&shared.followers),
@@ -64,6 +68,7 @@ impl Core {
             jobs: JobRecords::default(),
             stores: SharedStores::of(shared),
             retention: Retention::new(Arc::clone(&shared.values_changed)),
+            participants,
             agreed_changes: shared.agreed.clone(),
         };
         let takeover = core.read_jobs(applied, &shared.ledger, &rows)?;

@@ -9,12 +9,13 @@ use record::{
     agreed::Agreed,
     key_change::KeyChangeSummary,
     ledger::{Decided, Dropped, Enrolment, KeyChanged, NoteTopic, Record},
+    participation::{Departure, Joined, Left, Participation},
     report::AnswerExcerpts,
     standing::Quarantined,
     units::{UnitDissented, UnitQuarantined, UnitsScreened, UnitsVoted},
     verdict::Verdict,
 };
-use wire::{ballot::CountedBallot, unit::UnitVerdict};
+use wire::{ballot::CountedBallot, participant::Application, shards::Shard, unit::UnitVerdict};
 
 /// The end of the year 9999. RFC 3339 cannot represent later times.
 const TIME_MS_MAX: u64 = 253_402_300_799_999;
@@ -113,6 +114,7 @@ pub fn describe(record: &Record) -> String {
         }
         Record::UnitReadmitted { worker, unit } => format!("readmitted  {unit} of worker {}", worker.short()),
         Record::KeyChanged(changed) => describe_key_change(changed),
+        Record::Participation(participation) => describe_participation(participation),
     };
     line.chars().map(|character| if character.is_control() { ' ' } else { character }).collect()
 }
@@ -121,6 +123,37 @@ fn describe_key_change(KeyChanged { change, peers }: &KeyChanged) -> String {
     let kept =
         if peers.is_empty() { String::new() } else { format!("; peers that stay admitted: {}", peers.len()) };
     format!("rotated     the cluster's key {}{kept}", KeyChangeSummary::from(change))
+}
+
+fn describe_participation(participation: &Participation) -> String {
+    match participation {
+        Participation::Sharded { prefix, by } => format!("sharded     {prefix} by {}", by.short()),
+        Participation::Freed { prefix, by } => format!("freed       {prefix} by {}", by.short()),
+        Participation::Joined(Joined { participant, application, shards, .. }) => {
+            let Application { name, subject, .. } = application;
+            let participant = participant.short();
+            format!("joined      participant {participant} `{name}` for {subject}{}", describe_shards(shards))
+        }
+        Participation::Left(Left { participant, cause, shards }) => {
+            let cause = match cause {
+                Departure::Requested => "as it asked",
+                Departure::Silent => "without heartbeats",
+            };
+            format!("left        participant {} {cause}{}", participant.short(), describe_shards(shards))
+        }
+        Participation::Signed(signed) => {
+            let participant = signed.participant.short();
+            let writes = signed.seals.len();
+            format!("signed      batch {} of participant {participant}, writes: {writes}", signed.sequence)
+        }
+    }
+}
+
+fn describe_shards(shards: &[Shard]) -> String {
+    let describe = |Shard { range, owner, epoch, .. }: &Shard| {
+        format!("; {} owns {:08x}-{:08x} in epoch {epoch}", owner.short(), range.first, range.last)
+    };
+    shards.iter().map(describe).collect()
 }
 
 fn describe_screened(screened: &UnitsScreened) -> String {

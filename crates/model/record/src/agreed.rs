@@ -81,6 +81,11 @@ pub enum ProposalError {
          {OVERHEAD_BYTES} bytes of overhead per value; delete keys, or propose shorter values"
     )]
     Full,
+    #[error(
+        "`{key}` is under the sharded prefix `{prefix}`, so only the owner of its shard may change it; join the prefix, \
+         or free it with `coordinator shards {prefix} --free`"
+    )]
+    Sharded { key: String, prefix: String },
     /// A ledger entry breaks the sequence of its key's versions.
     #[error("the entry for `{key}` has version {version}, and not version {due}")]
     Recorded { key: String, version: u64, due: u64 },
@@ -185,6 +190,12 @@ impl AgreedValues {
         self.values.get(key)
     }
 
+    /// Returns the values whose keys begin with `prefix`, ordered by key.
+    pub fn under(&self, prefix: &str) -> impl Iterator<Item = &AgreedValue> {
+        let values = self.values.range(prefix.to_owned()..).map(|(_, value)| value);
+        values.take_while(move |value| value.key.starts_with(prefix))
+    }
+
     /// Returns what the last entry about a key did, unless that is an old deletion.
     pub fn last_change(&self, key: &str) -> Option<AgreedChange> {
         let deletion = || self.deleted.recent.iter().rfind(|deletion| deletion.key == key).cloned();
@@ -199,9 +210,8 @@ impl AgreedValues {
     /// Returns one page of changes. `ledger_size` is the number of entries that were applied.
     pub fn page(&self, cursor: &ChangeCursor, ledger_size: u64) -> ChangePage {
         let ChangeCursor { prefix, position, deletions_from } = cursor;
-        let values = self.values.range(prefix.clone()..).map(|(_, value)| value);
-        let matching = values.take_while(|value| value.key.starts_with(prefix));
-        let mut values: Vec<&AgreedValue> = matching.filter(|value| value.position >= *position).collect();
+        let mut values: Vec<&AgreedValue> =
+            self.under(prefix).filter(|value| value.position >= *position).collect();
         values.sort_by_key(|value| value.position);
         let mut values = values.into_iter().peekable();
 
@@ -229,11 +239,9 @@ impl AgreedValues {
 
     /// Returns the keys of the settings that have a non-empty value.
     pub fn settings(&self) -> impl Iterator<Item = &str> {
-        let settings = self
-            .values
-            .range(SETTINGS_PREFIX.to_owned()..)
-            .take_while(|(key, _)| key.starts_with(SETTINGS_PREFIX));
-        settings.filter(|(_, agreed)| !agreed.value.is_empty()).map(|(key, _)| key.as_str())
+        self.under(SETTINGS_PREFIX)
+            .filter(|agreed| !agreed.value.is_empty())
+            .map(|agreed| agreed.key.as_str())
     }
 
     fn version(&self, key: &str) -> u64 {

@@ -33,6 +33,7 @@ use wire::{
 
 use crate::{
     agreed::Agreed,
+    participation::Participation,
     rule::AcceptanceRule,
     standing::Quarantined,
     units::{UnitDissented, UnitQuarantined, UnitsScreened, UnitsVoted},
@@ -158,6 +159,14 @@ pub enum Record {
     KeyChanged(Box<KeyChanged>),
     /// An accepted outcome has decided a search, so its later tasks need no verdict.
     Dropped(Dropped),
+    /// A prefix was sharded or freed, or a participant has joined, left or signed writes.
+    Participation(Box<Participation>),
+}
+
+impl From<Participation> for Record {
+    fn from(participation: Participation) -> Self {
+        Self::Participation(Box::new(participation))
+    }
 }
 
 /// The tasks that the outcome of one task has made superfluous.
@@ -405,6 +414,7 @@ impl Record {
             | Self::UnitQuarantined(_)
             | Self::UnitReadmitted { .. }
             | Self::KeyChanged(_)
+            | Self::Participation(_)
             | Self::Agreed(_) => None,
         }
     }

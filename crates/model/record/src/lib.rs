@@ -9,6 +9,7 @@ pub mod audit;
 pub mod certificate;
 pub mod key_change;
 pub mod ledger;
+pub mod participation;
 pub mod report;
 pub mod rule;
 pub mod segment;

@@ -58,6 +58,12 @@ pub enum Domain {
     KeyChange,
     /// A generation of a cluster, which the member that begins it signs.
     Generation,
+    /// The key of a participant, which it signs to prove its identity.
+    Participant,
+    /// The key and the value of a write in a shard.
+    Write,
+    /// A batch of writes, which their owner signs.
+    WriteBatch,
 }
 
 /// The BLAKE3 key of each context. They are cached because deriving the key is half the work of hashing a
@@ -67,7 +73,7 @@ static CONTEXT_KEYS: LazyLock<[ContextKey; Domain::ALL.len()]> =
 
 impl Domain {
     /// All domains, in declaration order.
-    const ALL: [Self; 21] = [
+    const ALL: [Self; 24] = [
         Self::Task,
         Self::Outcome,
         Self::Ballot,
@@ -89,6 +95,9 @@ impl Domain {
         Self::Roster,
         Self::KeyChange,
         Self::Generation,
+        Self::Participant,
+        Self::Write,
+        Self::WriteBatch,
     ];
 
     /// The BLAKE3 key of this domain, for a caller that hashes the subtrees of a long input on several threads.
@@ -120,6 +129,9 @@ impl Domain {
             Self::Roster => "quorate 2026 roster",
             Self::KeyChange => "quorate 2026 key change",
             Self::Generation => "quorate 2026 generation",
+            Self::Participant => "quorate 2026 participant",
+            Self::Write => "quorate 2026 write",
+            Self::WriteBatch => "quorate 2026 write batch",
         }
     }
 }

@@ -140,6 +140,9 @@ pub enum GroupResponse {
         /// Whether the responder can decode the entries about units.
         #[serde(default)]
         reads_units: bool,
+        /// Whether the responder can decode the entries about participants.
+        #[serde(default)]
+        reads_participants: bool,
         /// The `host:port` at which the responder also takes connections over TCP.
         #[serde(default)]
         tcp: Option<String>,

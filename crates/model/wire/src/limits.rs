@@ -3,6 +3,8 @@
 //! Each limit is checked before memory is allocated in proportion to the input. Error messages name the
 //! value, the limit and the remedy. Tests reach each limit through a public interface.
 
+use std::ops::RangeInclusive;
+
 /// A limit on something that all clients share, which the clients of one operator cannot exhaust.
 #[derive(Debug, Clone, Copy)]
 pub struct SharedLimit {
@@ -73,6 +75,27 @@ pub const AGREED_VALUE_BYTES_MAX: usize = 16 * 1024;
 pub const AGREED_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The number of recent deletions that are held in memory. A watcher that is further behind reads the ledger.
 pub const DELETIONS_HELD_MAX: usize = 1024;
+/// The number of participants. Each owns a shard, or holds or awaits a lock.
+pub const PARTICIPANTS: SharedLimit = SharedLimit { shared: 4096, reserve: 1024, modest: 64 };
+/// The maximum number of shards of one prefix, which is also that of its participants.
+pub const SHARDS_MAX: usize = 1024;
+/// The number of sharded prefixes.
+pub const SHARDED_PREFIXES: SharedLimit = SharedLimit { shared: 1024, reserve: 256, modest: 16 };
+pub const PARTICIPANT_NAME_BYTES_MAX: usize = 128;
+/// The times without a heartbeat after which a participant may ask to be ended.
+pub const TTL_MS: RangeInclusive<u64> = 1000..=3_600_000;
+pub const SHARD_TTL_MS_DEFAULT: u64 = 3000;
+pub const LOCK_TTL_MS_DEFAULT: u64 = 10_000;
+/// A write may name one of this many epochs of its owner, the newest ones.
+pub const EPOCHS_HELD_MAX: usize = 64;
+/// The maximum number of writes in a batch. A receipt that refuses them all fits in a frame.
+pub const BATCH_WRITES_MAX: usize = 1024;
+/// The maximum size of an encoded batch of writes.
+pub const BATCH_BYTES_MAX: usize = 1024 * 1024;
+/// The maximum size of an encoded update of a prefix. A whole one has all values and shards.
+pub const PREFIX_UPDATE_BYTES_MAX: usize = 2 * AGREED_BYTES_MAX;
+/// The maximum number of streams on one connection that follow a prefix or await a lock.
+pub const STANDING_STREAMS_MAX: u32 = 512;
 /// The maximum size of a ledger entry, which may hold a job file or all ballots of one task.
 pub const LEDGER_ENTRY_BYTES_MAX: usize = 8 * 1024 * 1024;
 pub const LEDGER_HEAD_BYTES_MAX: usize = 512;

@@ -29,8 +29,10 @@ use crate::{
     key_request::KeyRequest,
     merkle::TreeRoot,
     open_vote::OpenVote,
+    participant::{ParticipantRequest, Place, WriteReceipt},
     peer::{PeerIntroduction, PeerStatus},
     refusal::{Refusal, RefusalCode},
+    shards::{PrefixRequest, ShardStatus},
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     token::Credential,
     topology::CoreTopology,
@@ -412,6 +414,9 @@ pub enum Request {
         /// Whether the client can decode the entries about units.
         #[serde(default)]
         reads_units: bool,
+        /// Whether the client can decode the entries about participants.
+        #[serde(default)]
+        reads_participants: bool,
     },
     /// Lists the coordinators of the group. The response is [`Response::Members`].
     Members,
@@ -440,11 +445,17 @@ pub enum Request {
     },
     /// Stores a piece that [`Response::MissingPieces`] asked for. Its bytes follow, and the response is
     /// [`Response::Done`].
-    Piece { digest: Digest, length_bytes: u64 },
+    Piece {
+        digest: Digest,
+        length_bytes: u64,
+    },
     /// [`ChangeScope::List`] for a client that knows no deletions.
     ListAgreed(String),
     /// [`ChangeScope::History`] for a client that knows no deletions. A deletion ends the stream with an error.
-    AgreedHistory { prefix: String, from: u64 },
+    AgreedHistory {
+        prefix: String,
+        from: u64,
+    },
     /// Fetches a job's submission, also while the job runs. The response is [`Response::Job`].
     Submission(JobId),
     /// Lists the ballots of a few of a job's undecided tasks. The response is [`Response::OpenVotes`].
@@ -457,7 +468,10 @@ pub enum Request {
     },
     /// Streams changes to the keys with this prefix. The response is [`Response::Subscribed`], and then a
     /// [`Response::Agreed`] or [`Response::Deleted`] for each change. [`Response::Done`] ends a list.
-    Changes { prefix: String, scope: ChangeScope },
+    Changes {
+        prefix: String,
+        scope: ChangeScope,
+    },
     /// Fetches the next committed verdicts of a job with a program, also while it runs. The response is
     /// [`Response::Verdicts`].
     Verdicts {
@@ -482,11 +496,16 @@ pub enum Request {
     /// Operator only: ends a screening early, with the workers' reports so far.
     FinishScreening(JobId),
     /// Operator only: releases one unit of a worker from quarantine.
-    ReadmitUnit { worker: NodeId, unit: Unit },
+    ReadmitUnit {
+        worker: NodeId,
+        unit: Unit,
+    },
     /// Lists the peers and their roles. The response is [`Response::Peers`].
     Peers,
     /// Operator only: changes the cluster's key. The leader restarts after the commit, so the response may be lost.
     RotateKey,
+    Participant(ParticipantRequest),
+    Prefix(PrefixRequest),
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.
@@ -509,6 +528,9 @@ pub struct EntrySelection {
     /// Whether the client can decode the entries about units. If not, the list leaves them out.
     #[serde(default)]
     pub reads_units: bool,
+    /// The same for the entries about participants.
+    #[serde(default)]
+    pub reads_participants: bool,
 }
 
 /// The jobs that match a search string.
@@ -620,6 +642,13 @@ pub enum Response {
     /// Empty for a cluster without peers.
     Peers(Vec<PeerStatus>),
     Refused(Refusal),
+    Place(Place),
+    Written(WriteReceipt),
+    Shards(Vec<ShardStatus>),
+    /// An encoded [`PrefixUpdate`](crate::shards::PrefixUpdate) follows.
+    Update {
+        length_bytes: u64,
+    },
 }
 
 impl From<AgreedChange> for Response {

@@ -28,6 +28,10 @@ pub enum RefusalCode {
     InsufficientMemory,
     /// No leader serves the request now.
     Unavailable,
+    /// The key is under a sharded prefix, and the writer is not its owner.
+    NotOwner,
+    /// The participant has left, has fallen silent, or never joined.
+    ParticipantEnded,
     /// Any other cause. A code from a later version is read as this one.
     #[default]
     #[serde(other)]

@@ -37,7 +37,9 @@ pub(crate) const HELP: &str = "Exit codes:
        `check`: the job's program failed, or gave two different results.
        `revoke`: the key is banned, but its coordinator could not be taken out of the group.
     4  The coordinator cannot be reached, or the cluster has no leader.
+       `lock`: the lock was lost, and the command was stopped. Otherwise `lock` passes on the command's code.
     5  The coordinator refused the request.
+       `lock`: the lock was not free within --wait.
     6  A file cannot be read or written.
        `verify`: this machine could not compute a task again, so the certificate is not checked.
        `worker`: this machine has too little memory.

@@ -25,8 +25,10 @@ mod link;
 mod listing;
 mod live_target;
 pub mod nonce;
+pub mod participants;
 mod peer_machine;
 pub mod peer_table;
+pub mod prefix_feed;
 pub mod question;
 pub mod reach;
 pub mod ready_made;
@@ -320,13 +322,9 @@ impl Client {
         backoff: &mut Backoff,
         mut broken: CommandError,
     ) -> Result<Self, CommandError> {
-        let mut target = self.target();
-        if let Some(coordinators) = self.link().coordinators().await {
-            target.address = coordinators;
-        }
         while backoff.failures() < RECONNECTS_MAX {
             backoff.wait().await;
-            match Self::connect_for(&target, self.is_read_only).await {
+            match self.connect_again().await {
                 Err(CommandError::Connect(error)) if error.is_temporary() => {}
                 Err(leaderless @ CommandError::Leaderless(_)) => {
                     if leaderless.to_string() != broken.to_string() {
@@ -339,6 +337,18 @@ impl Client {
             }
         }
         Err(broken)
+    }
+
+    /// Makes one attempt to open another connection, with the addresses that this one has learned.
+    ///
+    /// # Errors
+    /// If no coordinator answers.
+    pub async fn connect_again(&self) -> Result<Self, CommandError> {
+        let mut target = self.target();
+        if let Some(coordinators) = self.link().coordinators().await {
+            target.address = coordinators;
+        }
+        Self::connect_for(&target, self.is_read_only).await
     }
 
     /// Returns whether the connection has broken in a way that [`Client::reconnect`] can repair.
@@ -986,6 +996,10 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Activity(_) => "a worker's activity",
         Response::Peers(_) => "a list of peers",
         Response::Outcome { .. } => "outcome",
+        Response::Place(_) => "place",
+        Response::Written(_) => "written",
+        Response::Shards(_) => "a list of shards",
+        Response::Update { .. } => "update",
     };
     CommandError::Broken(format!("it sent an unexpected `{kind}` response"))
 }

@@ -32,7 +32,12 @@ impl Client {
         awaited: &[(JobId, Digest)],
     ) -> Result<LedgerStream, CommandError> {
         let names = Bytes::from(codec::encode(&awaited));
-        let request = Request::FollowLedger { copy, awaited_bytes: names.len() as u64, reads_units: true };
+        let request = Request::FollowLedger {
+            copy,
+            awaited_bytes: names.len() as u64,
+            reads_units: true,
+            reads_participants: true,
+        };
         let stream = self.send(request, vec![names]).await?;
         Ok(LedgerStream { stream, is_answered: false })
     }

@@ -59,6 +59,7 @@ pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<()
             | Record::SealBroken(_)
             | Record::Readmitted { .. }
             | Record::Forgotten { .. }
+            | Record::Participation(_)
             | Record::Agreed(_)
             | Record::Noted { .. }
             | Record::UnitsScreened(_)

@@ -21,6 +21,12 @@ impl Record {
                 | Self::UnitReadmitted { .. }
         )
     }
+
+    /// Returns whether this is a record about participants, which the releases up to `fec40a2` cannot decode.
+    #[must_use]
+    pub fn is_about_participants(&self) -> bool {
+        matches!(self, Self::Participation(_))
+    }
 }
 
 /// A [`Submitted`] as it is read.

@@ -16,6 +16,7 @@ mod eviction;
 mod history;
 mod job;
 mod members;
+pub mod participants;
 pub mod standings;
 mod task_set;
 pub mod units;
@@ -37,8 +38,8 @@ use wire::{
 };
 
 use self::{
-    activity::Activities, dissents::RecentDissents, standings::Standings, units::UnitRecords,
-    voters::VoterRecords,
+    activity::Activities, dissents::RecentDissents, participants::Participants, standings::Standings,
+    units::UnitRecords, voters::VoterRecords,
 };
 pub use self::{
     history::SnapshotHistory,
@@ -86,6 +87,9 @@ pub struct State {
     dissents: RecentDissents,
     #[serde(default)]
     activities: Activities,
+    /// A snapshot omits this field while it is empty.
+    #[serde(default, skip_serializing_if = "Participants::is_empty")]
+    participants: Participants,
     /// The key in the first entry. A snapshot omits it: see [`State::set_founder`].
     #[serde(skip)]
     founder: Option<NodeId>,
@@ -130,6 +134,7 @@ impl State {
         }
         self.size = position + 1;
         self.at_ms = at_ms;
+        self.participants.close_batch_before(&entry.record);
 
         let mut voters = VoterRecords {
             standings: &mut self.standings,
@@ -194,7 +199,12 @@ impl State {
                 violations.extend(Arc::make_mut(&mut self.members).apply(entry).err());
             }
             Record::Agreed(agreed) => {
-                violations.extend(self.agreed.apply(agreed, position, at_ms).err().map(Into::into));
+                violations
+                    .extend(self.participants.apply_write(&mut self.agreed, agreed, position, at_ms).err());
+            }
+            Record::Participation(record) => {
+                violations
+                    .extend(self.participants.apply(record, &self.agreed, position).err().map(Into::into));
             }
             Record::UnitsScreened(screened) => self.count_screening(screened),
             Record::UnitsVoted(voted) => self.units.count_right_ballots(voted, at_ms),
@@ -408,6 +418,10 @@ impl State {
 
     pub fn agreed(&self) -> &AgreedValues {
         &self.agreed
+    }
+
+    pub fn participants(&self) -> &Participants {
+        &self.participants
     }
 
     /// Returns the value of a setting, or an empty string if it is not set.

@@ -2,7 +2,7 @@
 
 use wire::{identity::NodeId, ids::JobId, key_change::KeyChangeFault, unit::Unit};
 
-use crate::agreed::ProposalError;
+use crate::{agreed::ProposalError, participation::ParticipationError};
 
 /// Why an entry cannot follow the entries before it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -47,6 +47,8 @@ pub enum RuleViolation {
     Revoked { role: &'static str, key: NodeId },
     #[error("an agreed value is invalid: {0}")]
     Agreed(#[from] ProposalError),
+    #[error(transparent)]
+    Participation(#[from] ParticipationError),
     #[error(transparent)]
     KeyChange(#[from] KeyChangeFault),
 }

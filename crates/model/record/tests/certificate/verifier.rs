@@ -402,6 +402,7 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         | Record::ClientEnrolled { .. }
         | Record::Removed { .. }
         | Record::Forgotten { .. }
+        | Record::Participation(_)
         | Record::Agreed(_)
         | Record::Noted { .. }
         | Record::UnitsScreened(_)

@@ -1,0 +1,94 @@
+"""Stops the `with` block of a lock that is lost, from another thread."""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import signal
+import threading
+from contextlib import suppress
+from types import FrameType
+from typing import Protocol
+
+from .._errors import LockLostError
+
+
+class Interruption(Protocol):
+    """Is made where the block begins. `fire` and `disarm` are never called at once."""
+
+    def fire(self, error: LockLostError) -> None: ...
+
+    def disarm(self) -> None: ...
+
+
+def of_this_thread() -> Interruption:
+    takes_signals = threading.current_thread() is threading.main_thread() and hasattr(signal, "SIGURG")
+    return _BySignal() if takes_signals else _BetweenSteps()
+
+
+class _BySignal:
+    """A signal also ends a sleep, or a wait for a process. Programs hardly use SIGURG, and by default it does nothing."""
+
+    def __init__(self) -> None:
+        self._thread = threading.get_ident()
+        self._error: LockLostError | None = None
+        self._previous = signal.signal(signal.SIGURG, self._handle)
+
+    def _handle(self, number: int, frame: FrameType | None) -> None:
+        error = self._error
+        self._error = None
+        # The block may stand inside that of another lock.
+        if callable(self._previous):
+            self._previous(number, frame)
+        if error is not None:
+            raise error
+
+    def fire(self, error: LockLostError) -> None:
+        self._error = error
+        signal.pthread_kill(self._thread, signal.SIGURG)
+
+    def disarm(self) -> None:
+        self._error = None
+        # Locks that are not released in the reverse order stay in the chain of handlers, and do nothing there.
+        if threading.get_ident() == self._thread and signal.getsignal(signal.SIGURG) == self._handle:
+            signal.signal(signal.SIGURG, signal.SIG_DFL if self._previous is None else self._previous)
+
+
+class _BetweenSteps:
+    """Another thread gets the exception once it runs Python code again."""
+
+    def __init__(self) -> None:
+        self._thread = ctypes.c_ulong(threading.get_ident())
+        self._has_fired = False
+
+    def fire(self, _error: LockLostError) -> None:
+        self._has_fired = True
+        ctypes.pythonapi.PyThreadState_SetAsyncExc(self._thread, ctypes.py_object(LockLostError))
+
+    def disarm(self) -> None:
+        if self._has_fired:
+            ctypes.pythonapi.PyThreadState_SetAsyncExc(self._thread, None)
+
+
+class ByCancellation:
+    """Cancels the current task, as `asyncio.timeout` does."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._task = asyncio.current_task()
+        self._has_cancelled = False
+        #: Whether this was the only reason to cancel the task.
+        self.was_only_cause = False
+
+    def fire(self, _error: LockLostError) -> None:
+        # The loop may be closed.
+        with suppress(RuntimeError):
+            self._loop.call_soon_threadsafe(self._cancel)
+
+    def _cancel(self) -> None:
+        self._has_cancelled = self._task is not None and self._task.cancel()
+
+    def disarm(self) -> None:
+        # Before Python 3.11, a task does not count the requests to cancel it.
+        self.was_only_cause = self._has_cancelled and getattr(self._task, "uncancel", int)() == 0
+        self._task = None

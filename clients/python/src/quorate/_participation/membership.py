@@ -1,0 +1,188 @@
+"""Keeps a participant of a prefix up to date: it follows the prefix, notices its own end, and may join again."""
+
+from __future__ import annotations
+
+import time
+import warnings
+from collections.abc import Generator
+from contextlib import closing
+from typing import Any
+from urllib.parse import quote
+
+from .._errors import NotOwnerError, QuorateError
+from .._rules import NOTICE_S, PAUSE_S, Gateway, is_away
+from .._waiting import complete, iterate
+from .connection import KeptConnection
+from .monitor import Monitor, now, start_thread
+from .outbox import Outbox
+from .prefix import Ownership, PrefixCopy, locate, size_of_value
+from .seat import ANSWER_S, RETRY_S, Failure, Seat, has_ended
+
+#: The gateway sends a comment every 15 seconds.
+_FEED_SILENCE_S = 35.0
+
+
+class Membership:
+    """The monitor guards all of it."""
+
+    def __init__(self, gateway: Gateway, prefix: str, application: dict[str, object], *, rejoins: bool) -> None:
+        self.prefix = prefix
+        self.monitor = Monitor()
+        self.copy = PrefixCopy()
+        self.ownership = Ownership()
+        self.outbox = Outbox(self.copy, self.monitor)
+        #: Whether it has ever had its shard and the whole state.
+        self.has_begun = False
+        #: Why it has ended for good.
+        self.error: Exception | None = None
+        self._gateway = gateway
+        self._application = application
+        self._rejoins = rejoins
+        self._is_closed = False
+        self._is_rejoining = False
+        self._feed: KeptConnection | None = None
+        #: Since when the gateway has sent an older state than the copy.
+        self._behind_since: float | None = None
+        with self.monitor:
+            self.seat = Seat(gateway, application, self.monitor, self._reconcile)
+
+    def owns(self, key: str) -> bool:
+        shard = self.ownership.shard
+        return shard is not None and locate(self.prefix, key)[0] in shard.hashes and now() < self.seat.lease_end
+
+    def write(self, key: str, value: str | None) -> int:
+        """Queues a write, and returns its number."""
+        key_hash, size = locate(self.prefix, key)
+        if value is not None:
+            size += size_of_value(value)
+        shard = self.ownership.shard
+        if shard is None or key_hash not in shard.hashes:
+            raise self._refusal(key, key_hash)
+        return self.outbox.add(self.seat, (key, value, shard.epoch, size))
+
+    def _refusal(self, key: str, key_hash: int) -> NotOwnerError:
+        if key_hash < 0:
+            return NotOwnerError(f"`{key}` is not under the prefix `{self.prefix}`", 409, "not_owner")
+        if self.ownership.shard is None:
+            return NotOwnerError(f"the write of `{key}` is refused: {self.seat.error or 'it is joining again'}", 409, "participant_ended")
+        return NotOwnerError(f"`{key}` belongs to {self.owner_of(key)}, and not to {self._application['name']}", 409, "not_owner")
+
+    def owner_of(self, key: str) -> str | None:
+        key_hash = locate(self.prefix, key)[0]
+        return next((shard.owner for shard in self.copy.shards.values() if key_hash in shard.hashes), None)
+
+    def close(self) -> None:
+        self._is_closed = True
+        self.seat.end(QuorateError("the participant has left"))
+        self.outbox.close()
+        self._reconcile()
+        if self._feed is not None:
+            self._feed.interrupt()
+
+    def _reconcile(self, *, may_have_skipped: bool = False) -> None:
+        """Derives the own shard from the seat and the copy. The copy counts only once it has the seat's arrival."""
+        seat = self.seat
+        if seat.place is not None and self._feed is None and not self._is_closed:
+            self._feed = KeptConnection(_FEED_SILENCE_S)
+            start_thread("updates", self._follow)
+        shard = None
+        if seat.error is None and seat.place is not None and self.copy.ledger_size > seat.place.number:
+            shard = self.copy.shards.get(seat.place.key)
+            if shard is None:
+                seat.end(QuorateError("the leader has ended the participant, because its heartbeats were missing", 409, "participant_ended"))
+        self.has_begun |= shard is not None
+        self.ownership.set(shard, may_have_skipped=may_have_skipped)
+        if seat.error is not None and self.error is None and not self._is_rejoining:
+            may_pass = has_ended(seat.error) or (isinstance(seat.error, Failure) and is_away(seat.error))
+            if self._rejoins and self.has_begun and may_pass and not self._is_closed:
+                self._is_rejoining = True
+                start_thread("joining again", self._rejoin)
+            else:
+                self._end(seat.error)
+        self.monitor.changed()
+
+    def _end(self, error: Exception) -> None:
+        self.error = error
+        self.seat.end(error)
+        self.ownership.set(None, may_have_skipped=False)
+        if self.has_begun and not self._is_closed:
+            # A filter may turn the warning into an exception, which must not leave this state half changed.
+            message = f"{self._application['name']} owns no keys of `{self.prefix}` any more: {error}"
+            start_thread("warning", lambda: warnings.warn(message, RuntimeWarning, stacklevel=1))
+
+    def _rejoin(self) -> None:
+        """Joins again, unless the prefix was freed, which joining would undo."""
+        refusal = None
+        with closing(KeptConnection(ANSWER_S)) as connection:
+            while not self._is_closed:
+                try:
+                    complete(self._gateway.over(connection).shards(self.prefix))
+                    break
+                except Failure as error:
+                    if not is_away(error):
+                        refusal = error
+                        break
+                    time.sleep(PAUSE_S)
+        with self.monitor:
+            self.monitor.wait_for(self.outbox.is_idle)
+            self._is_rejoining = False
+            if refusal is not None and self.error is None:
+                self._end(refusal)
+            elif not self._is_closed and self.error is None:
+                self.seat = Seat(self._gateway, self._application, self.monitor, self._reconcile)
+            self._reconcile()
+
+    def _follow(self) -> None:
+        """Follows the prefix until the participant is closed, also after it has lost its shard."""
+        assert self._feed is not None
+        with closing(self._feed) as connection:
+            while not self._is_closed:
+                try:
+                    with closing(self._updates(connection)) as updates:
+                        for update in updates:
+                            with self.monitor:
+                                if self._is_closed or not self._take(update):
+                                    break
+                except (*Failure, ValueError) as error:
+                    if not self._may_follow_after(error):
+                        return
+                time.sleep(RETRY_S)
+
+    def _may_follow_after(self, error: Exception) -> bool:
+        with self.monitor:
+            if isinstance(error, Failure) and is_away(error):
+                return True
+            # The gateway may have read this just before the prefix was sharded. If it is free, the heartbeats are refused too.
+            if getattr(error, "code", None) == "not_found" and self.error is None:
+                return True
+            if self.error is None:
+                self._end(error)
+            return False
+
+    def _updates(self, connection: KeptConnection) -> Generator[dict[str, Any], None, None]:
+        """Joins the parts of each update."""
+        values: dict[str, str | None] = {}
+        path = f"/api/v1/shards/updates?prefix={quote(self.prefix, safe='')}"
+        with closing(iterate(self._gateway.over(connection).events_at(path))) as events:
+            for event in events:
+                if values or event["more"]:
+                    values.update(event["values"])
+                    event["values"] = values
+                if not event["more"]:
+                    values = {}
+                    yield event
+
+    def _take(self, update: dict[str, Any]) -> bool:
+        """Applies an update. Returns False if it is older than the copy, and the gateway may yet catch up."""
+        if update["ledger_size"] < self.copy.ledger_size:
+            self._behind_since = self._behind_since or now()
+            if update["kind"] == "whole" and now() - self._behind_since < NOTICE_S:
+                return False
+            self.copy.forget_acknowledged()
+            self.copy.take_back_refused(())
+            if self.error is None:
+                self._end(QuorateError("the ledger lacks changes that this participant has seen: it was restored from an older backup"))
+        self._behind_since = None
+        self.copy.apply(update)
+        self._reconcile(may_have_skipped=update["kind"] != "next")
+        return True

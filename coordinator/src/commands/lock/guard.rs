@@ -1,0 +1,194 @@
+//! Runs a locked command in a process that needs no network, and stops the command when its lease runs out or
+//! `coordinator lock` has ended.
+//!
+//! The guard has a process group of its own, so Ctrl-Z does not suspend it. The command gets the caller's standard
+//! streams, so orders and the report travel through two further pipes.
+
+use std::{
+    ffi::OsString,
+    fs::File,
+    io::{self, BufRead as _, BufReader, Write as _},
+    os::{
+        fd::{AsRawFd as _, OwnedFd, RawFd},
+        unix::process::CommandExt as _,
+    },
+    process::{Command, ExitCode},
+    sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
+    thread,
+    time::Duration,
+};
+
+use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, getpgid, getppid, wait};
+use tokio::{
+    io::{AsyncBufReadExt as _, AsyncWriteExt as _, Lines},
+    net::unix::pipe,
+};
+
+use super::{
+    clock, descendants,
+    orders::{Lease, Order, Report, line},
+};
+
+/// The variable in which the command finds the holder's number.
+const NUMBER_VARIABLE: &str = "QUORATE_LOCK_NUMBER";
+/// A wait does not count the time in which the machine is suspended, so the guard reads the clock this often.
+const WAIT_MS_MAX: u64 = 100;
+const EVENTS_MAX: usize = 16;
+
+/// The guard, as `coordinator lock` sees it. When this is dropped, the guard stops the command.
+pub(super) struct GuardProcess {
+    orders: pipe::Sender,
+    report: Lines<tokio::io::BufReader<pipe::Receiver>>,
+}
+
+impl GuardProcess {
+    /// Starts a guard, which waits for [`Order::Start`].
+    pub(super) fn start(command: &[OsString]) -> io::Result<Self> {
+        // If the guard is killed, this process must find the command.
+        descendants::adopt_orphans();
+        let (read_orders, orders) = io::pipe()?;
+        let (report, write_report) = io::pipe()?;
+        let inherited = [OwnedFd::from(read_orders), OwnedFd::from(write_report)];
+        for descriptor in &inherited {
+            fcntl(descriptor, FcntlArg::F_SETFD(FdFlag::empty()))?;
+        }
+        let mut guard = tokio::process::Command::new(std::env::current_exe()?);
+        guard.args(["lock", "guarded", "--config", "", "--guard"]);
+        guard.args(inherited.iter().map(|descriptor| descriptor.as_raw_fd().to_string()));
+        guard.arg("--").args(command).process_group(0).spawn()?;
+        Ok(Self {
+            orders: pipe::Sender::from_owned_fd(orders.into())?,
+            report: tokio::io::BufReader::new(pipe::Receiver::from_owned_fd(report.into())?).lines(),
+        })
+    }
+
+    pub(super) async fn send(&mut self, order: Order) {
+        // A guard that has ended shows in `report`.
+        let _ = self.orders.write_all(line(&order).as_bytes()).await;
+    }
+
+    /// Waits until the command has ended. Returns `None` if the guard has ended first. Cancel-safe.
+    pub(super) async fn report(&mut self) -> Option<Report> {
+        serde_json::from_str(&self.report.next_line().await.ok()??).ok()
+    }
+}
+
+enum Event {
+    Order(Order),
+    /// `coordinator lock` has ended.
+    Abandoned,
+    Exited(WaitStatus),
+    /// The command and all its descendants have ended.
+    AllExited,
+}
+
+/// Runs the guard. `pipes` are the descriptors for its orders and its report.
+pub(super) fn run(pipes: &[RawFd], command: &[OsString]) -> io::Result<ExitCode> {
+    let [orders, report] = *pipes else { return Err(io::ErrorKind::InvalidInput.into()) };
+    let orders = BufReader::new(reopen(orders, File::options().read(true))?).lines();
+    let mut orders = orders.map_while(|line| serde_json::from_str::<Order>(&line.ok()?).ok());
+    let mut report = reopen(report, File::options().write(true))?;
+    descendants::adopt_orphans();
+    // A service manager signals every process of a service, and the guard must outlive the command.
+    let _ignored = cli::next_signal();
+    let Some(Order::Start { number, lease }) = orders.next() else { return Ok(ExitCode::SUCCESS) };
+
+    let (events, queue) = sync_channel(EVENTS_MAX);
+    let order_events = events.clone();
+    thread::spawn(move || {
+        orders.map(Event::Order).chain([Event::Abandoned]).try_for_each(|event| order_events.send(event))
+    });
+    let ending = if clock::now_ms() >= lease.terminate_at_ms {
+        Report::Stopped
+    } else {
+        match start(command, number) {
+            Ok(child) => {
+                thread::spawn(move || reap(child, &events));
+                watch(&queue, lease)
+            }
+            Err(error) => {
+                let program = command.first().cloned().unwrap_or_default();
+                Report::NotStarted(format!("cannot run `{}`: {error}", program.display()))
+            }
+        }
+    };
+    // Nobody reads it if `coordinator lock` has ended.
+    let _ = report.write_all(line(&ending).as_bytes());
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Takes an inherited descriptor, so that the command does not inherit it in turn.
+fn reopen(descriptor: RawFd, options: &std::fs::OpenOptions) -> io::Result<File> {
+    let file = options.open(format!("/dev/fd/{descriptor}"))?;
+    nix::unistd::close(descriptor)?;
+    Ok(file)
+}
+
+fn start(command: &[OsString], number: u64) -> io::Result<Pid> {
+    let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+    let callers_group = getpgid(getppid())?.as_raw_nonzero().get();
+    let mut command = Command::new(program);
+    command.args(arguments).env(NUMBER_VARIABLE, number.to_string()).process_group(callers_group);
+    Ok(Pid::from_child(&command.spawn()?))
+}
+
+/// Waits for the command, and for every orphan that the guard adopts.
+fn reap(child: Pid, events: &SyncSender<Event>) {
+    loop {
+        match wait(WaitOptions::empty()) {
+            Ok(Some((id, status))) if id == child => drop(events.send(Event::Exited(status))),
+            Ok(_) | Err(rustix::io::Errno::INTR) => {}
+            Err(_) => return drop(events.send(Event::AllExited)),
+        }
+    }
+}
+
+/// Returns the next event, or `None` once the deadline has passed.
+fn next_before(queue: &Receiver<Event>, deadline_ms: u64) -> Option<Event> {
+    loop {
+        let left_ms = deadline_ms.checked_sub(clock::now_ms()).filter(|left_ms| *left_ms > 0)?;
+        match queue.recv_timeout(Duration::from_millis(left_ms.min(WAIT_MS_MAX))) {
+            // An event that arrives after the deadline may have happened after it.
+            Ok(event) => return Some(event).filter(|_| clock::now_ms() < deadline_ms),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return None,
+        }
+    }
+}
+
+fn watch(queue: &Receiver<Event>, mut lease: Lease) -> Report {
+    let mut was_signalled = false;
+    loop {
+        match next_before(queue, lease.terminate_at_ms) {
+            Some(Event::Order(Order::Renew(renewed) | Order::Start { lease: renewed, .. })) => {
+                lease = renewed
+            }
+            Some(Event::Order(Order::TerminalHasInterrupted)) => was_signalled = true,
+            Some(Event::Order(Order::Interrupt)) => was_signalled |= descendants::signal_all(Signal::INT),
+            Some(Event::Order(Order::Terminate)) => was_signalled |= descendants::signal_all(Signal::TERM),
+            Some(Event::Exited(status)) => {
+                // A command that has ended by itself may leave a service running. Any other leaves unfinished work.
+                let is_complete = status.exited() && !was_signalled;
+                if !is_complete && !stop(queue, lease) {
+                    return Report::Unstoppable;
+                }
+                let code = status.exit_status().or_else(|| Some(128 + status.terminating_signal()?));
+                return Report::Exited(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX));
+            }
+            Some(Event::Abandoned | Event::AllExited) | None => {
+                return if stop(queue, lease) { Report::Stopped } else { Report::Unstoppable };
+            }
+        }
+    }
+}
+
+/// Asks all descendants to end, and kills those that are left after their notice or at the end of the lease. Returns
+/// whether all have ended.
+fn stop(queue: &Receiver<Event>, lease: Lease) -> bool {
+    let deadline_ms = lease.kill_at_ms.min(clock::now_ms() + lease.notice_ms());
+    if clock::now_ms() < deadline_ms && descendants::signal_all(Signal::TERM) {
+        while next_before(queue, deadline_ms).is_some_and(|event| !matches!(event, Event::AllExited)) {}
+    }
+    descendants::kill_all()
+}

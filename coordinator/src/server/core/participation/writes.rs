@@ -1,0 +1,83 @@
+//! Records the batches of writes that owners send.
+
+use record::{
+    agreed::{Agreed, Proposal, ProposalError},
+    ledger::Record,
+    participation::Participation,
+    state::participants::LastBatch,
+};
+use wire::{
+    identity::NodeId,
+    participant::{OwnedWrite, RefusedWrite, SignedWrites, Subject, WriteFault, WriteReceipt},
+    shards::{PrefixUpdate, UpdateKind},
+};
+
+use super::FeedStep;
+use crate::server::{
+    core::{Core, DeferredAction},
+    refusal::RequestRefusal,
+};
+
+impl Core {
+    /// Records the signature and every write that is valid. The caller has verified the signature and the text.
+    pub(super) fn write(
+        &mut self,
+        signed: SignedWrites,
+        writes: Vec<OwnedWrite>,
+    ) -> Result<WriteReceipt, RequestRefusal> {
+        let writer = signed.participant;
+        let participant = self.state().participants().get(writer)?;
+        let Subject::Prefix(prefix) = participant.application.subject.clone() else {
+            return Err(RequestRefusal::NoShard);
+        };
+        if let Some(last) = participant.last_batch.as_ref().filter(|last| last.signature == signed.signature)
+        {
+            return Ok(self.repeated_receipt(writer, last, writes));
+        }
+        self.state().participants().check_sequence(writer, signed.sequence)?;
+
+        // Even a batch without a valid write uses its number, so that a late copy of it cannot succeed.
+        self.record(Participation::Signed(signed).into());
+        let mut update = PrefixUpdate::new(UpdateKind::Next, 0);
+        let mut refused = Vec::new();
+        let mut agreed_count = 0;
+        for (index, write) in (0..).zip(writes) {
+            match self.check_write(writer, write) {
+                Ok(agreed) => {
+                    update.values.insert(agreed.key.as_str().into(), agreed.value.as_deref().map(Into::into));
+                    self.record(Record::Agreed(agreed));
+                    agreed_count += 1;
+                }
+                Err(code) => refused.push(RefusedWrite { index, code }),
+            }
+        }
+        let ledger_size = self.state().size();
+        self.participants.rates.entry(writer).or_default().add(agreed_count, self.clock.now_ms());
+        self.feed(prefix, FeedStep::Update(PrefixUpdate { ledger_size, ..update }));
+        self.driver.when_durable(DeferredAction::Agreed);
+        Ok(WriteReceipt { ledger_size, refused })
+    }
+
+    fn check_write(&self, writer: NodeId, write: OwnedWrite) -> Result<Agreed, WriteFault> {
+        let OwnedWrite { key, value, epoch } = write;
+        self.state().participants().owned_hash(writer, &key, epoch).ok_or(WriteFault::NotOwner)?;
+        self.state().agreed().propose(Proposal { key, value, if_version: None }, writer).map_err(|error| {
+            match error {
+                ProposalError::NoValue { .. } => WriteFault::NoValue,
+                ProposalError::Full => WriteFault::OverLimit,
+                _ => WriteFault::Other,
+            }
+        })
+    }
+
+    /// Answers a batch whose first receipt was lost. The ledger says which writes were refused, but not why, so each
+    /// gets the fault that it would have now.
+    fn repeated_receipt(&self, writer: NodeId, last: &LastBatch, writes: Vec<OwnedWrite>) -> WriteReceipt {
+        let refused = (0..).zip(writes).filter(|(index, _)| !last.is_agreed(*index as usize));
+        let explain = |(index, write)| RefusedWrite {
+            index,
+            code: self.check_write(writer, write).err().unwrap_or(WriteFault::Other),
+        };
+        WriteReceipt { ledger_size: last.ledger_size, refused: refused.map(explain).collect() }
+    }
+}

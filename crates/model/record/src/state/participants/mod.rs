@@ -1,0 +1,284 @@
+//! Derives the participants, their shards and the queues of locks, and admits a write under a sharded prefix only
+//! from the key's owner.
+//!
+//! An entry that breaks a rule changes no owner, holder or value. So at every position each key has at most one owner,
+//! and each lock at most one holder.
+
+mod participant;
+mod prefix;
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ops::Bound,
+};
+
+use serde::{Deserialize, Serialize};
+use wire::{
+    identity::NodeId,
+    participant::{SignedWrites, Subject, WriteSeal},
+    shards::{Shard, key_hash},
+};
+
+use self::prefix::Movement;
+pub use self::{
+    participant::{LastBatch, Participant},
+    prefix::ShardedPrefix,
+};
+use super::violation::RuleViolation;
+use crate::{
+    agreed::{Agreed, AgreedValues},
+    ledger::Record,
+    participation::{Joined, Left, Participation, ParticipationError, check_application, check_prefix},
+};
+
+/// All participants, with what they own, hold and await.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Participants {
+    by_key: BTreeMap<NodeId, Participant>,
+    /// No prefix begins with another.
+    prefixes: BTreeMap<String, ShardedPrefix>,
+    /// The holder of each lock, and then those that wait, in the order in which they have joined.
+    locks: BTreeMap<String, VecDeque<NodeId>>,
+    /// The signature whose writes may follow.
+    open_batch: Option<SignedWrites>,
+}
+
+impl Participants {
+    pub fn is_empty(&self) -> bool {
+        self.by_key.is_empty() && self.prefixes.is_empty()
+    }
+
+    /// # Errors
+    /// [`ParticipationError::Absent`].
+    pub fn get(&self, key: NodeId) -> Result<&Participant, ParticipationError> {
+        self.by_key.get(&key).ok_or(ParticipationError::Absent(key))
+    }
+
+    pub fn all(&self) -> impl ExactSizeIterator<Item = (NodeId, &Participant)> {
+        self.by_key.iter().map(|(key, participant)| (*key, participant))
+    }
+
+    /// # Errors
+    /// [`ParticipationError::NotSharded`].
+    pub fn prefix(&self, prefix: &str) -> Result<&ShardedPrefix, ParticipationError> {
+        self.prefixes.get(prefix).ok_or_else(|| ParticipationError::NotSharded(prefix.to_owned()))
+    }
+
+    pub fn prefixes(&self) -> impl ExactSizeIterator<Item = (&str, &ShardedPrefix)> {
+        self.prefixes.iter().map(|(prefix, sharded)| (prefix.as_str(), sharded))
+    }
+
+    /// Returns the sharded prefix that a key begins with.
+    pub fn prefix_of(&self, key: &str) -> Option<&str> {
+        let (prefix, _) =
+            self.prefixes.range::<str, _>((Bound::Unbounded, Bound::Included(key))).next_back()?;
+        key.starts_with(prefix).then_some(prefix)
+    }
+
+    /// Returns the holder of a lock, and then those that wait for it.
+    pub fn queue(&self, lock: &str) -> impl Iterator<Item = NodeId> {
+        self.locks.get(lock).into_iter().flatten().copied()
+    }
+
+    /// Checks that a prefix can be sharded.
+    ///
+    /// # Errors
+    /// If it is malformed, or shares keys with a sharded prefix.
+    pub fn check_new_prefix(&self, prefix: &str) -> Result<(), ParticipationError> {
+        check_prefix(prefix)?;
+        let overlaps = |sharded: &&String| sharded.starts_with(prefix) || prefix.starts_with(*sharded);
+        match self.prefixes.keys().find(overlaps) {
+            Some(sharded) => {
+                Err(ParticipationError::Overlap { prefix: prefix.to_owned(), sharded: sharded.clone() })
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that a participant may sign a batch with this number.
+    ///
+    /// # Errors
+    /// If it has ended, or has used this number or a higher one.
+    pub fn check_sequence(&self, participant: NodeId, sequence: u64) -> Result<(), ParticipationError> {
+        match &self.get(participant)?.last_batch {
+            Some(last) if sequence <= last.sequence => {
+                Err(ParticipationError::Sequence { sequence, last: last.sequence })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the key's hash if the writer has owned the key ever since `epoch` began.
+    pub fn owned_hash(&self, writer: NodeId, key: &str, epoch: u64) -> Option<u32> {
+        let participant = self.by_key.get(&writer)?;
+        let Subject::Prefix(prefix) = &participant.application.subject else { return None };
+        key_hash(prefix, key).filter(|hash| participant.has_owned_since(epoch, *hash))
+    }
+
+    /// Ends the open batch unless the next record may be one of its writes.
+    pub(super) fn close_batch_before(&mut self, record: &Record) {
+        self.open_batch
+            .take_if(|open| !matches!(record, Record::Agreed(agreed) if agreed.by == open.participant));
+    }
+
+    /// Applies a change of a value. Under a sharded prefix, it must be a write that the key's owner has signed.
+    pub(super) fn apply_write(
+        &mut self,
+        values: &mut AgreedValues,
+        agreed: &Agreed,
+        position: u64,
+        at_ms: u64,
+    ) -> Result<(), RuleViolation> {
+        let Agreed { key, value, by: writer, .. } = agreed;
+        let Some(prefix) = self.prefix_of(key).map(str::to_owned) else {
+            return Ok(values.apply(agreed, position, at_ms)?);
+        };
+        let (index, epoch) =
+            self.find_seal(agreed).ok_or_else(|| ParticipationError::Unsigned(key.clone()))?;
+        let Some(hash) = self.owned_hash(*writer, key, epoch) else {
+            return Err(ParticipationError::NotOwner { writer: *writer, key: key.clone(), epoch }.into());
+        };
+        let had_value = values.get(key).is_some();
+        values.apply(agreed, position, at_ms)?;
+
+        if let Some(sharded) = self.prefixes.get_mut(&prefix) {
+            sharded.ledger_size = position + 1;
+            match (had_value, value) {
+                (false, Some(_)) => sharded.add_key(hash),
+                (true, None) => sharded.remove_key(hash),
+                _ => {}
+            }
+        }
+        if let Some(batch) = self.by_key.get_mut(writer).and_then(|writer| writer.last_batch.as_mut()) {
+            batch.add_write(index, position);
+        }
+        Ok(())
+    }
+
+    /// Returns the index and the epoch of a write among the unused seals of the open batch.
+    fn find_seal(&self, agreed: &Agreed) -> Option<(usize, u64)> {
+        let open = self.open_batch.as_ref()?;
+        let first_unused = self.by_key.get(&open.participant)?.last_batch.as_ref()?.end();
+        let digest = WriteSeal::digest_of(&agreed.key, agreed.value.as_deref());
+        let unused = open.seals.iter().enumerate().skip(first_unused);
+        let mut matching =
+            unused.filter(|(_, seal)| seal.digest == digest).map(|(index, seal)| (index, seal.epoch));
+        // A batch may have the same change twice, first with an epoch that has ended.
+        let first = matching.clone().next();
+        matching.find(|(_, epoch)| self.owned_hash(agreed.by, &agreed.key, *epoch).is_some()).or(first)
+    }
+
+    pub(super) fn apply(
+        &mut self,
+        record: &Participation,
+        values: &AgreedValues,
+        position: u64,
+    ) -> Result<(), ParticipationError> {
+        match record {
+            Participation::Sharded { prefix, by } => self.shard(prefix, *by, values, position),
+            Participation::Freed { prefix, .. } => self.free(prefix),
+            Participation::Joined(joined) => self.join(joined, position),
+            Participation::Left(left) => self.leave(left, position),
+            Participation::Signed(signed) => self.open(signed, position),
+        }
+    }
+
+    fn shard(
+        &mut self,
+        prefix: &str,
+        by: NodeId,
+        values: &AgreedValues,
+        position: u64,
+    ) -> Result<(), ParticipationError> {
+        self.check_new_prefix(prefix)?;
+        let mut sharded = ShardedPrefix::new(by, position);
+        for hash in values.under(prefix).filter_map(|value| key_hash(prefix, &value.key)) {
+            sharded.add_key(hash);
+        }
+        self.prefixes.insert(prefix.to_owned(), sharded);
+        Ok(())
+    }
+
+    fn free(&mut self, prefix: &str) -> Result<(), ParticipationError> {
+        let freed =
+            self.prefixes.remove(prefix).ok_or_else(|| ParticipationError::NotSharded(prefix.to_owned()))?;
+        for shard in freed.shards() {
+            self.by_key.remove(&shard.owner);
+        }
+        Ok(())
+    }
+
+    fn join(&mut self, joined: &Joined, position: u64) -> Result<(), ParticipationError> {
+        let Joined { participant: key, client, application, shards } = joined;
+        check_application(application)?;
+        if self.by_key.contains_key(key) {
+            return Err(ParticipationError::JoinedAgain(*key));
+        }
+        self.seat(&application.subject, Movement::Arrival(*key), shards, position)?;
+        self.by_key.insert(*key, Participant::new(application.clone(), *client, position));
+        self.tell_owners(shards);
+        Ok(())
+    }
+
+    fn leave(&mut self, left: &Left, position: u64) -> Result<(), ParticipationError> {
+        let Left { participant: key, shards, .. } = left;
+        let subject = self.get(*key)?.application.subject.clone();
+        self.seat(&subject, Movement::Departure(*key), shards, position)?;
+        self.by_key.remove(key);
+        self.tell_owners(shards);
+        Ok(())
+    }
+
+    /// Changes the shards of a prefix, or the queue of a lock.
+    fn seat(
+        &mut self,
+        subject: &Subject,
+        movement: Movement,
+        shards: &[Shard],
+        position: u64,
+    ) -> Result<(), ParticipationError> {
+        match subject {
+            Subject::Prefix(prefix) => match self.prefixes.get_mut(prefix) {
+                Some(sharded) => sharded.reassign(movement, shards, position),
+                None => Err(ParticipationError::NotSharded(prefix.clone())),
+            },
+            Subject::Lock(_) if !shards.is_empty() => Err(ParticipationError::Shards),
+            Subject::Lock(lock) => {
+                let queue = self.locks.entry(lock.clone()).or_default();
+                match movement {
+                    Movement::Arrival(newcomer) => queue.push_back(newcomer),
+                    Movement::Departure(departed) => queue.retain(|key| *key != departed),
+                }
+                if queue.is_empty() {
+                    self.locks.remove(lock);
+                }
+                Ok(())
+            }
+        }
+    }
+
+    fn tell_owners(&mut self, shards: &[Shard]) {
+        for shard in shards {
+            if let Some(owner) = self.by_key.get_mut(&shard.owner) {
+                owner.set_shard(shard);
+            }
+        }
+    }
+
+    fn open(&mut self, signed: &SignedWrites, position: u64) -> Result<(), ParticipationError> {
+        self.check_sequence(signed.participant, signed.sequence)?;
+        if !signed.is_authentic() {
+            return Err(ParticipationError::Signature(signed.participant));
+        }
+        if let Some(writer) = self.by_key.get_mut(&signed.participant) {
+            writer.last_batch = Some(LastBatch::new(signed.sequence, signed.signature, position));
+            if let Subject::Prefix(prefix) = &writer.application.subject
+                && let Some(sharded) = self.prefixes.get_mut(prefix)
+            {
+                sharded.ledger_size = position + 1;
+            }
+        }
+        self.open_batch = Some(signed.clone());
+        Ok(())
+    }
+}

@@ -1,0 +1,127 @@
+//! Lists shards, and streams the updates of a sharded prefix as events.
+
+use std::{collections::BTreeMap, ops::Bound, sync::Arc};
+
+use axum::{
+    Json,
+    extract::{Query, State},
+    http::StatusCode,
+    response::{Response, sse::Event},
+};
+use client::prefix_feed::PrefixFeed;
+use futures_util::stream;
+use record::participation::check_prefix;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use wire::{
+    identity::NodeId,
+    shards::{NamedShard, PrefixUpdate, ShardStatus, UpdateKind},
+};
+
+use super::state::{ApiResult, ApiState};
+use crate::{
+    cluster::prefixes::MirroredPrefix,
+    http::{error::ApiError, events::event_stream},
+};
+
+/// The maximum number of requests that follow a prefix or await a lock. Such a participant takes up to three of the
+/// gateway's connections, so a quarter of these stay free for others.
+const STANDING_REQUESTS_MAX: usize = 256;
+static STANDING_REQUESTS: Semaphore = Semaphore::const_new(STANDING_REQUESTS_MAX);
+/// A larger update is sent as several events.
+const EVENT_BYTES: usize = 128 * 1024;
+
+/// Takes a place for a request that follows a prefix or awaits a lock.
+pub(super) fn standing_permit() -> ApiResult<SemaphorePermit<'static>> {
+    STANDING_REQUESTS.try_acquire().map_err(|_| {
+        let error = format!(
+            "{STANDING_REQUESTS_MAX} participants follow a prefix or await a lock through this gateway, which is its \
+             limit; start another gateway"
+        );
+        ApiError::new(StatusCode::TOO_MANY_REQUESTS, error)
+    })
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct PrefixQuery {
+    /// A sharded prefix, such as `world/`.
+    prefix: Option<String>,
+}
+
+pub(super) async fn list(
+    State(shared): State<ApiState>,
+    Query(PrefixQuery { prefix }): Query<PrefixQuery>,
+) -> ApiResult<Json<Vec<ShardStatus>>> {
+    Ok(Json(shared.cluster.client().await?.shards(prefix).await?))
+}
+
+pub(super) async fn updates(
+    State(shared): State<ApiState>,
+    Query(PrefixQuery { prefix }): Query<PrefixQuery>,
+) -> ApiResult<Response> {
+    let prefix = prefix.unwrap_or_default();
+    check_prefix(&prefix).map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error.to_string()))?;
+    let permit = standing_permit()?;
+    let MirroredPrefix { whole, feed } = shared.prefixes.follow(&shared.cluster, &prefix).await?;
+    let events = UpdateEvents { unsent: Some(UnsentUpdate { update: whole, from: Bound::Unbounded }), feed };
+    Ok(event_stream(stream::unfold((events, permit), async |(mut events, permit)| {
+        Some((events.next().await?, (events, permit)))
+    })))
+}
+
+/// One event. Only the last one of an update has its shards.
+#[derive(Serialize)]
+struct UpdatePart<'u> {
+    kind: UpdateKind,
+    ledger_size: u64,
+    values: BTreeMap<&'u str, Option<&'u str>>,
+    shards: &'u [NamedShard],
+    departed: &'u [NodeId],
+    /// Whether the next event continues this update.
+    more: bool,
+}
+
+/// An update whose values from a key on are still to be sent.
+struct UnsentUpdate {
+    update: Arc<PrefixUpdate>,
+    from: Bound<Arc<str>>,
+}
+
+struct UpdateEvents {
+    unsent: Option<UnsentUpdate>,
+    feed: PrefixFeed,
+}
+
+impl UpdateEvents {
+    async fn next(&mut self) -> Option<Result<Event, axum::Error>> {
+        let UnsentUpdate { update, from } = match self.unsent.take() {
+            Some(unsent) => unsent,
+            None => UnsentUpdate { update: self.feed.next().await?, from: Bound::Unbounded },
+        };
+        let PrefixUpdate { kind, ledger_size, shards, departed, .. } = &*update;
+        let mut part = UpdatePart {
+            kind: *kind,
+            ledger_size: *ledger_size,
+            values: BTreeMap::new(),
+            shards,
+            departed,
+            more: false,
+        };
+        let mut bytes = 0;
+        for (key, value) in update.values.range((from, Bound::Unbounded)) {
+            if bytes >= EVENT_BYTES {
+                self.unsent = Some(UnsentUpdate {
+                    update: Arc::clone(&update),
+                    from: Bound::Included(Arc::clone(key)),
+                });
+                part = UpdatePart { shards: &[], departed: &[], more: true, ..part };
+                break;
+            }
+            bytes += key.len() + value.as_deref().map_or(0, str::len);
+            part.values.insert(key, value.as_deref());
+        }
+        Some(serde_json::to_string(&part).map(|data| Event::default().data(data)).map_err(axum::Error::new))
+    }
+}
