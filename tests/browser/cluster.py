@@ -36,6 +36,7 @@ class Process:
             text=True,
             errors="replace",
         )
+        self.id = self._child.pid
         self._seen: list[str] = []
         self._lines: queue.SimpleQueue[str | None] = queue.SimpleQueue()
         self._listener = threading.Thread(target=self._listen, daemon=True)

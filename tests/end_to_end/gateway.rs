@@ -64,6 +64,10 @@ impl Gateway {
         Self { address: address.to_owned(), key: key.trim().to_owned(), process }
     }
 
+    pub(crate) fn process(&mut self) -> &mut Process {
+        &mut self.process
+    }
+
     /// The address for the Python client, with the key.
     pub(crate) fn url(&self) -> String {
         format!("{}/#{}", self.address, self.key)
@@ -91,6 +95,22 @@ impl Gateway {
         let (headers, body) = answer.split_once("\r\n\r\n").expect("headers end");
         let status = headers.split(' ').nth(1).and_then(|status| status.parse().ok()).expect("a status");
         GatewayResponse { status, headers: headers.to_lowercase(), body: body.to_owned() }
+    }
+
+    /// Opens a stream of events. It returns the response with the first event, or with the whole body of a refusal.
+    pub(crate) fn first_event(&self, path: &str) -> (GatewayResponse, TcpStream) {
+        let mut stream = TcpStream::connect(&self.address).expect("it listens");
+        stream.set_read_timeout(Some(TIMEOUT)).expect("a valid timeout");
+        let Self { address, key, .. } = self;
+        let request = format!(
+            "GET {path} HTTP/1.1\r\nHost: {address}\r\nAuthorization: Bearer {key}\r\nConnection: close\r\n\r\n"
+        );
+        stream.write_all(request.as_bytes()).expect("it reads");
+        let mut lines = BufReader::new(&stream).lines().map(|line| line.expect("it answers in time"));
+        let headers: Vec<String> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
+        let status = headers[0].split(' ').nth(1).and_then(|status| status.parse().ok()).expect("a status");
+        let body = lines.find_map(|line| Some(line[line.find('{')?..].to_owned())).expect("an object");
+        (GatewayResponse { status, headers: headers.join("\n").to_lowercase(), body }, stream)
     }
 
     pub(crate) fn with_key(

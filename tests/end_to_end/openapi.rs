@@ -4,12 +4,13 @@
 use std::{collections::BTreeSet, fs};
 
 use quorate_tests::cluster::Cluster;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{
     gateway::{Gateway, GatewayResponse},
     inspection::post,
     programs,
+    shards::HttpParticipant,
 };
 
 const JOB: &str = "name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\", \"2 > 3\"]\n";
@@ -72,6 +73,9 @@ fn every_operation_answers_as_the_document_says() {
     operations
         .sort_by_key(|(method, _)| ["put", "get", "post", "delete"].iter().position(|known| known == method));
     let job = cluster.results().report["job_id"].as_str().expect("the job's id").to_owned();
+    let owner = HttpParticipant::new(&gateway, 1);
+    let holder = HttpParticipant::new(&gateway, 2);
+    holder.join(&json!({ "lock": "door", "name": "bea", "ttl_ms": 3_600_000 }));
     let mut ids = BTreeSet::new();
     for (method, path) in operations {
         let operation = &paths[path][method];
@@ -98,6 +102,12 @@ fn every_operation_answers_as_the_document_says() {
             "listRuns" => gateway.with_key("GET /api/v1/jobs/own/runs", &[], ""),
             "ask" => send("{\"expression\": \"6 * 7\"}"),
             "proposeValue" => send("red"),
+            "join" => owner.join(&json!({ "prefix": "world/", "name": "ada", "ttl_ms": 3_600_000 })),
+            "followPrefix" => gateway.first_event("/api/v1/shards/updates?prefix=world/").0,
+            "awaitLock" => holder.send("GET", "/lock", ""),
+            "sendHeartbeat" => owner.send("POST", "/heartbeat", ""),
+            "writeOwnedValues" => owner.write(1, &[("world/a", Some("grass"), 0)]),
+            "leave" => owner.send("DELETE", "", ""),
             "checkJob" => post(&gateway, "check", &[("job", "sums.toml", JOB.as_bytes())]),
             "verifyCertificate" => post(&gateway, "verify", &[("certificate", "certificate", &certificate)]),
             _ => send(""),

@@ -112,7 +112,7 @@ impl ScriptedWorker {
 }
 
 /// Sends a request with the operator's key. Returns the first page if the response is a list of entries.
-fn request_as_operator(cluster: &Cluster, request: Request) -> Option<Vec<u8>> {
+pub(crate) fn request_as_operator(cluster: &Cluster, request: Request) -> Option<Vec<u8>> {
     let key = transport::identity::load(&cluster.state_dir()).expect("it is readable").expect("a key");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {

@@ -11,7 +11,7 @@ use wire::limits::DELETIONS_HELD_MAX;
 
 use crate::gateway::Gateway;
 
-fn python(folder: &Path) -> Command {
+pub(crate) fn python(folder: &Path) -> Command {
     let mut python = Command::new("python3");
     python.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/../clients/python/src"));
     python.env("PYTHONDONTWRITEBYTECODE", "1").current_dir(folder);
@@ -159,7 +159,7 @@ print(*((event['key'], 'value' in event) for event in itertools.islice(events, 3
     assert_eq!(printed, "('a/kept', True) ('a/gone', False) ('a/last', True)");
 }
 
-fn gateway_of(group: &CoordinatorGroup) -> Gateway {
+pub(crate) fn gateway_of(group: &CoordinatorGroup) -> Gateway {
     let mut gateway = command("quorate-gateway");
     let addresses = [0, 1, 2].map(|number| group.address(number)).join(",");
     gateway

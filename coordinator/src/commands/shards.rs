@@ -61,6 +61,6 @@ fn cells(shard: &ShardStatus) -> [String; 7] {
         name(&shard.backup),
         shard.epoch.to_string(),
         with_commas(shard.keys),
-        format!("{:.1}", shard.writes_per_second),
+        format!("{:.1}", f64::from(shard.writes_per_second)),
     ]
 }

@@ -165,6 +165,8 @@ pub enum RequestRefusal {
     Batch(Refusal),
     #[error("this participant has joined a lock, and owns no keys")]
     NoShard,
+    #[error("this participant has joined a prefix, and awaits no lock")]
+    NoLock,
     #[error(
         "`{prefix}` has keys that others have written, such as `{key}`, so only the cluster's owner may shard it: run \
          `coordinator shards {prefix} --create` on the machine with the coordinator's state directory"
@@ -230,6 +232,7 @@ impl RequestRefusal {
             | Self::UnknownSetting { .. }
             | Self::NoSize { .. }
             | Self::NoShare { .. }
+            | Self::NoLock
             | Self::NoSwitch { .. }
             | Self::Proposal(ProposalError::Key | ProposalError::Value) => RefusalCode::Invalid,
             Self::UnknownJob(_) | Self::Vote(Rejected::UnknownJob(_)) => RefusalCode::UnknownJob,

@@ -226,6 +226,9 @@ pub fn requests() -> Vec<Request> {
         Request::Verdicts { job: JobId([3; 16]), after_entries: 7, awaited: true },
         Request::Outcomes { job: JobId([3; 16]), digests: vec![Digest([4; 32])], awaited: true },
     ]
+    .into_iter()
+    .chain(super::participants::requests())
+    .collect()
 }
 
 /// The `LeaderStatus` message of a follower and of a leader.
@@ -396,6 +399,9 @@ pub fn responses() -> Vec<Response> {
         Response::Refused(Refusal { code: RefusalCode::UnknownJob, reason: "no such job".to_owned() }),
         Response::Clients(vec![client.clone(), client]),
     ]
+    .into_iter()
+    .chain(super::participants::responses())
+    .collect()
 }
 
 fn activity() -> WorkerActivity {

@@ -3,6 +3,7 @@
 pub mod digit_files;
 mod generations;
 pub mod messages;
+pub mod participants;
 pub mod peers;
 pub mod programs;
 pub mod records;

@@ -414,6 +414,7 @@ pub fn entries() -> Vec<Entry> {
     for value in [Some("12".to_owned()), None] {
         records.push(Record::Agreed(Agreed { key: "team/budget".to_owned(), value, version: 1, by: worker }));
     }
+    records.extend(super::participants::records());
     entries_of(records)
 }
 

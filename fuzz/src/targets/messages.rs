@@ -7,6 +7,8 @@ use wire::{
     identity::SecretKey,
     limits::FRAME_BYTES_MAX,
     message::{BlobReply, CoordinatorMessage, Hello, Request, Response, Welcome, WorkerMessage},
+    participant::WriteBatch,
+    shards::PrefixUpdate,
 };
 
 use super::{FuzzResult, FuzzTarget, ROUND_TRIP, classify, encoded_both_ways, message, refused, seeds};
@@ -71,6 +73,18 @@ pub(super) const GROUP_RESPONSES: FuzzTarget = FuzzTarget {
     name: "group_responses",
     read: |bytes| classify(&message::<GroupResponse>("answer of a coordinator", bytes)),
     seeds: || encoded_both_ways(&seeds::messages::group_responses()),
+    memory: ROUND_TRIP,
+};
+pub(super) const WRITE_BATCHES: FuzzTarget = FuzzTarget {
+    name: "write_batches",
+    read: |bytes| classify(&message::<WriteBatch>("batch of writes", bytes)),
+    seeds: || encoded_both_ways(&[seeds::participants::batch()]),
+    memory: ROUND_TRIP,
+};
+pub(super) const PREFIX_UPDATES: FuzzTarget = FuzzTarget {
+    name: "prefix_updates",
+    read: |bytes| classify(&message::<PrefixUpdate>("update", bytes)),
+    seeds: || encoded_both_ways(&[seeds::participants::update()]),
     memory: ROUND_TRIP,
 };
 

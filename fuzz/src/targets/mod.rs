@@ -30,6 +30,8 @@ pub const ALL: &[FuzzTarget] = &[
     messages::BLOB_REPLIES,
     messages::STANDINGS,
     messages::GROUP_RESPONSES,
+    messages::WRITE_BATCHES,
+    messages::PREFIX_UPDATES,
     peers::REPORTS,
     peers::ORDERS,
     peers::GOSSIP,

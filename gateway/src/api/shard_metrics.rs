@@ -27,7 +27,7 @@ pub(super) fn text(shards: &[ShardStatus]) -> String {
     gauge(&mut text, "shard_epoch", "The epoch of a shard.", shards, |shard| shard.epoch);
     gauge(&mut text, "shard_keys", "The keys of a shard that have a value.", shards, |shard| shard.keys);
     let help = "The writes of a shard's owner, over the last ten seconds.";
-    gauge(&mut text, "shard_writes_per_second", help, shards, |shard| shard.writes_per_second);
+    gauge(&mut text, "shard_writes_per_second", help, shards, |shard| f64::from(shard.writes_per_second));
     text
 }
 

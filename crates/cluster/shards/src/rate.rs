@@ -2,7 +2,9 @@
 
 use std::collections::VecDeque;
 
-const WINDOW_SECONDS: u32 = 10;
+use wire::shards::PerSecond;
+
+const WINDOW_SECONDS: u64 = 10;
 
 /// The writes of the last ten seconds.
 #[derive(Debug, Default)]
@@ -22,15 +24,15 @@ impl WriteRate {
     }
 
     #[must_use]
-    pub fn per_second(&self, now_ms: u64) -> f64 {
+    pub fn per_second(&self, now_ms: u64) -> PerSecond {
         let recent = self.seconds.iter().filter(|(second, _)| is_recent(*second, now_ms / 1000));
-        let writes = recent.fold(0, |sum: u32, (_, count)| sum.saturating_add(*count));
+        let writes: u64 = recent.map(|(_, count)| u64::from(*count)).sum();
         // The current second has only begun.
-        let elapsed_ms = u32::try_from(now_ms % 1000).unwrap_or(0);
-        f64::from(writes) * 1000.0 / f64::from(WINDOW_SECONDS * 1000 + elapsed_ms)
+        let window_ms = WINDOW_SECONDS * 1000 + now_ms % 1000;
+        PerSecond { thousandths: u32::try_from(writes * 1_000_000 / window_ms).unwrap_or(u32::MAX) }
     }
 }
 
 fn is_recent(second: u64, now: u64) -> bool {
-    second + u64::from(WINDOW_SECONDS) >= now
+    second + WINDOW_SECONDS >= now
 }

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 
 use crate::identity::NodeId;
@@ -72,7 +72,7 @@ pub struct NamedShard {
 }
 
 /// A shard with its load. A prefix without participants has one shard, which has no owner.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Shard"))]
 pub struct ShardStatus {
     pub prefix: String,
@@ -90,7 +90,31 @@ pub struct ShardStatus {
     /// The number of the shard's keys that have a value.
     pub keys: u64,
     /// The owner's writes a second over the last ten seconds, as the current leader has counted them.
-    pub writes_per_second: f64,
+    #[cfg_attr(feature = "schemars", schemars(with = "f64"))]
+    pub writes_per_second: PerSecond,
+}
+
+/// A rate. Messages have no floats, so only JSON shows it as a decimal number.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(transparent)]
+pub struct PerSecond {
+    pub thousandths: u32,
+}
+
+impl From<PerSecond> for f64 {
+    fn from(rate: PerSecond) -> Self {
+        Self::from(rate.thousandths) / 1000.0
+    }
+}
+
+impl Serialize for PerSecond {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            serializer.serialize_f64((*self).into())
+        } else {
+            serializer.serialize_u32(self.thousandths)
+        }
+    }
 }
 
 /// A request about sharded prefixes.

@@ -30,7 +30,7 @@ class Membership:
         self.monitor = Monitor()
         self.copy = PrefixCopy()
         self.ownership = Ownership()
-        self.outbox = Outbox(self.copy, self.monitor)
+        self.outbox = Outbox(self.copy, self.monitor, self._reconcile)
         #: Whether it has ever had its shard and the whole state.
         self.has_begun = False
         #: Why it has ended for good.
@@ -40,6 +40,8 @@ class Membership:
         self._rejoins = rejoins
         self._is_closed = False
         self._is_rejoining = False
+        #: Set when the participant may have lost and regained keys unseen. It then owns none until its writes are answered.
+        self._awaits_answers = False
         self._feed: KeptConnection | None = None
         #: Since when the gateway has sent an older state than the copy.
         self._behind_since: float | None = None
@@ -50,7 +52,7 @@ class Membership:
         shard = self.ownership.shard
         return shard is not None and locate(self.prefix, key)[0] in shard.hashes and now() < self.seat.lease_end
 
-    def write(self, key: str, value: str | None) -> int:
+    def write(self, key: str, value: str | None, epoch: int | None) -> int:
         """Queues a write, and returns its number."""
         key_hash, size = locate(self.prefix, key)
         if value is not None:
@@ -58,13 +60,13 @@ class Membership:
         shard = self.ownership.shard
         if shard is None or key_hash not in shard.hashes:
             raise self._refusal(key, key_hash)
-        return self.outbox.add(self.seat, (key, value, shard.epoch, size))
+        return self.outbox.add(self.seat, (key, value, shard.epoch if epoch is None else epoch, size))
 
     def _refusal(self, key: str, key_hash: int) -> NotOwnerError:
         if key_hash < 0:
             return NotOwnerError(f"`{key}` is not under the prefix `{self.prefix}`", 409, "not_owner")
         if self.ownership.shard is None:
-            return NotOwnerError(f"the write of `{key}` is refused: {self.seat.error or 'it is joining again'}", 409, "participant_ended")
+            return NotOwnerError(f"the write of `{key}` is refused: {self.seat.error or 'the participant is catching up'}", 409, "participant_ended")
         return NotOwnerError(f"`{key}` belongs to {self.owner_of(key)}, and not to {self._application['name']}", 409, "not_owner")
 
     def owner_of(self, key: str) -> str | None:
@@ -79,7 +81,7 @@ class Membership:
         if self._feed is not None:
             self._feed.interrupt()
 
-    def _reconcile(self, *, may_have_skipped: bool = False) -> None:
+    def _reconcile(self) -> None:
         """Derives the own shard from the seat and the copy. The copy counts only once it has the seat's arrival."""
         seat = self.seat
         if seat.place is not None and self._feed is None and not self._is_closed:
@@ -91,7 +93,8 @@ class Membership:
             if shard is None:
                 seat.end(QuorateError("the leader has ended the participant, because its heartbeats were missing", 409, "participant_ended"))
         self.has_begun |= shard is not None
-        self.ownership.set(shard, may_have_skipped=may_have_skipped)
+        self._awaits_answers &= not self.outbox.is_idle()
+        self.ownership.set(None if self._awaits_answers else shard)
         if seat.error is not None and self.error is None and not self._is_rejoining:
             may_pass = has_ended(seat.error) or (isinstance(seat.error, Failure) and is_away(seat.error))
             if self._rejoins and self.has_begun and may_pass and not self._is_closed:
@@ -104,7 +107,7 @@ class Membership:
     def _end(self, error: Exception) -> None:
         self.error = error
         self.seat.end(error)
-        self.ownership.set(None, may_have_skipped=False)
+        self.ownership.set(None)
         if self.has_begun and not self._is_closed:
             # A filter may turn the warning into an exception, which must not leave this state half changed.
             message = f"{self._application['name']} owns no keys of `{self.prefix}` any more: {error}"
@@ -178,11 +181,18 @@ class Membership:
             self._behind_since = self._behind_since or now()
             if update["kind"] == "whole" and now() - self._behind_since < NOTICE_S:
                 return False
-            self.copy.forget_acknowledged()
-            self.copy.take_back_refused(())
+            self.copy.forget_own()
             if self.error is None:
                 self._end(QuorateError("the ledger lacks changes that this participant has seen: it was restored from an older backup"))
         self._behind_since = None
+        own_key = self.seat.place.key if self.seat.place else ""
+        before = self.copy.shards.get(own_key)
         self.copy.apply(update)
-        self._reconcile(may_have_skipped=update["kind"] != "next")
+        after = self.copy.shards.get(own_key)
+        if before is not None and after != before:
+            self.copy.keep_own_in(self.prefix, after.hashes if after else range(0))
+            if update["kind"] != "next" and after is not None and after.epoch != before.epoch:
+                self.ownership.set(None)
+                self._awaits_answers = True
+        self._reconcile()
         return True

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections import deque
+from collections.abc import Callable
 from contextlib import closing
 from typing import Any
 
@@ -22,7 +23,7 @@ _BATCH_BYTES = 512 * 1024
 _QUEUED_WRITES_MAX = 4 * _BATCH_WRITES_MAX
 _QUEUED_BYTES_MAX = 8 * _BATCH_BYTES
 _REASONS = {
-    "not_owner": "the key has got another owner",
+    "not_owner": "the key has had another owner since the write's epoch",
     "no_value": "the key has no value",
     "over_limit": "the agreed values would exceed their total size; delete keys, or write shorter values",
 }
@@ -32,9 +33,11 @@ _encode = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=
 class Outbox:
     """The writes are numbered from 1, and answered in that order. Except in its own thread, the caller holds the monitor."""
 
-    def __init__(self, copy: PrefixCopy, monitor: Monitor) -> None:
+    def __init__(self, copy: PrefixCopy, monitor: Monitor, on_answer: Callable[[], None]) -> None:
         self._copy = copy
         self._monitor = monitor
+        #: Wakes all waiters.
+        self._on_answer = on_answer
         self._queue: deque[Write] = deque()
         self._queued_bytes = 0
         #: The participant that has made the queued writes.
@@ -133,7 +136,7 @@ class Outbox:
         self._copy.acknowledge(ledger_size, [write for index, write in enumerate(batch) if index not in faults] if faults else batch)
         if faults:
             self._copy.take_back_refused(self._queue)
-        self._monitor.changed()
+        self._on_answer()
 
 
 def _read_receipt(receipt: Any) -> tuple[dict[int, tuple[str, str]], int]:

@@ -81,11 +81,13 @@ class _ParticipantRules:
             raise
         atexit.register(self._leave_at_exit)
 
-    async def _write(self, key: str, value: str | None, wait: Waiter, *, is_awaited: bool) -> None:
+    async def _write(self, key: str, value: str | None, epoch: int | None, wait: Waiter, *, is_awaited: bool) -> None:
         membership = self._membership
         outbox = membership.outbox
+        if epoch is not None and not (type(epoch) is int and 0 <= epoch < 1 << 64):
+            raise ValueError(f"`epoch` is {epoch!r}, and must be an epoch that the participant has had")
         with membership.monitor:
-            number = membership.write(key, value)
+            number = membership.write(key, value, epoch)
             if is_awaited:
                 self._awaited.add(number)
             elif outbox.has_room():
@@ -157,16 +159,17 @@ class Participant(_ParticipantRules):
     def __exit__(self, *_: object) -> None:
         self.leave()
 
-    def put(self, key: str, value: str, *, wait: bool = True) -> None:
+    def put(self, key: str, value: str, *, wait: bool = True, epoch: int | None = None) -> None:
         """Writes a key of its shard, and raises `NotOwnerError` for any other key. `state` shows the value at once.
 
         It waits until the write is agreed. With `wait=False` it only queues the write, and `flush` or `take_refused` reports a refusal.
+        With `epoch`, the write is refused if the key has had another owner since then. The default is the current epoch.
         """
-        complete(self._write(key, _text(value), block, is_awaited=wait))
+        complete(self._write(key, _text(value), epoch, block, is_awaited=wait))
 
-    def delete(self, key: str, *, wait: bool = True) -> None:
+    def delete(self, key: str, *, wait: bool = True, epoch: int | None = None) -> None:
         """Deletes a key of its shard, as `put` writes one. A key without a value is refused with the code `no_value`."""
-        complete(self._write(key, None, block, is_awaited=wait))
+        complete(self._write(key, None, epoch, block, is_awaited=wait))
 
     def flush(self, timeout: float | None = None) -> list[RefusedWrite]:
         """Waits until all earlier writes are answered, and returns what `take_refused` returns."""
@@ -201,11 +204,11 @@ class AsyncParticipant(_ParticipantRules):
     async def __aexit__(self, *_: object) -> None:
         await self.leave()
 
-    async def put(self, key: str, value: str, *, wait: bool = True) -> None:
-        await self._write(key, _text(value), suspend, is_awaited=wait)
+    async def put(self, key: str, value: str, *, wait: bool = True, epoch: int | None = None) -> None:
+        await self._write(key, _text(value), epoch, suspend, is_awaited=wait)
 
-    async def delete(self, key: str, *, wait: bool = True) -> None:
-        await self._write(key, None, suspend, is_awaited=wait)
+    async def delete(self, key: str, *, wait: bool = True, epoch: int | None = None) -> None:
+        await self._write(key, None, epoch, suspend, is_awaited=wait)
 
     async def flush(self, timeout: float | None = None) -> list[RefusedWrite]:
         return await self._flush(suspend, timeout)

@@ -111,11 +111,9 @@ class Ownership:
     def _hashes(self) -> range:
         return self.shard.hashes if self.shard else _NO_HASHES
 
-    def set(self, shard: Shard | None, *, may_have_skipped: bool) -> None:
-        is_continuous = not may_have_skipped or (shard is not None and self.shard is not None and shard.epoch == self.shard.epoch)
+    def set(self, shard: Shard | None) -> None:
         self.shard = shard
-        hashes = self._hashes
-        self._kept = range(max(self._kept.start, hashes.start), min(self._kept.stop, hashes.stop)) if is_continuous else _NO_HASHES
+        self._kept = range(max(self._kept.start, self._hashes.start), min(self._kept.stop, self._hashes.stop))
 
     def has_changed(self) -> bool:
         return not self._told == self._kept == self._hashes
@@ -175,10 +173,15 @@ class PrefixCopy:
     def take_back_refused(self, unanswered: Iterable[Write]) -> None:
         """Keeps only the acknowledged writes, and then these."""
         acknowledged = [write for _, writes in self._acknowledged for write in writes]
-        self.own = {write[0]: write for write in [*acknowledged, *unanswered]}
+        self.own = {write[0]: write for write in [*acknowledged, *unanswered] if write[0] in self.own}
 
-    def forget_acknowledged(self) -> None:
+    def keep_own_in(self, prefix: str, hashes: range) -> None:
+        """A write of a key that has got another owner is either in `agreed` already, or will be refused."""
+        self.own = {key: write for key, write in self.own.items() if locate(prefix, key)[0] in hashes}
+
+    def forget_own(self) -> None:
         self._acknowledged.clear()
+        self.own = {}
 
     def get(self, key: str) -> str | None:
         write = self.own.get(key)

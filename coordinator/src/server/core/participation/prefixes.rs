@@ -4,7 +4,7 @@ use record::{participation::Participation, state::participants::ShardedPrefix};
 use wire::{
     identity::NodeId,
     limits::SHARDED_PREFIXES,
-    shards::{HashRange, NamedShard, PrefixUpdate, Shard, ShardStatus, UpdateKind},
+    shards::{HashRange, NamedShard, PerSecond, PrefixUpdate, Shard, ShardStatus, UpdateKind},
 };
 
 use super::FeedStep;
@@ -96,7 +96,7 @@ impl Core {
             backup_key: None,
             epoch: sharded.changed_at,
             keys: sharded.keys_in(range),
-            writes_per_second: 0.0,
+            writes_per_second: PerSecond::default(),
         };
         if sharded.shards().is_empty() {
             return vec![ownerless(HashRange::ALL)];
@@ -109,7 +109,7 @@ impl Core {
                 backup: shard.backup.map(|backup| self.participant_name(backup)),
                 backup_key: shard.backup,
                 epoch: shard.epoch,
-                writes_per_second: rate.map_or(0.0, |rate| rate.per_second(self.clock.now_ms())),
+                writes_per_second: rate.map(|rate| rate.per_second(self.clock.now_ms())).unwrap_or_default(),
                 ..ownerless(shard.range)
             }
         };

@@ -104,6 +104,11 @@ impl Core {
 
     /// Replies once the participant holds its lock or has ended. A second request replaces the first.
     pub(super) fn await_lock(&mut self, key: NodeId, reply: oneshot::Sender<Result<Place, RequestRefusal>>) {
+        let subject =
+            self.state().participants().get(key).map(|participant| &participant.application.subject);
+        if let Ok(Subject::Prefix(_)) = subject {
+            return self.reply(reply, Err(RequestRefusal::NoLock));
+        }
         match self.place_of(key) {
             Ok(Place { waits_for: Some(_), .. }) => drop(self.participants.lock_waiters.insert(key, reply)),
             answer => self.reply(reply, answer),

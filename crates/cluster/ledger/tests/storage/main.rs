@@ -8,6 +8,7 @@ mod damage;
 mod disk;
 mod fixtures;
 mod keys;
+mod participants;
 mod retired;
 mod state;
 mod store;

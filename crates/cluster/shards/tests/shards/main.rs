@@ -1,0 +1,5 @@
+//! Tests the leader's decisions about participants.
+
+mod assignment;
+mod heartbeats;
+mod rate;

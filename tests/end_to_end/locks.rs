@@ -1,0 +1,132 @@
+//! Tests `coordinator lock`: the order of waiters, the command's streams, signals and exit code, and its end.
+#![cfg(target_os = "linux")]
+
+use std::{
+    fs,
+    process::{Command, Stdio},
+};
+
+use quorate_tests::{
+    cluster::Cluster,
+    process::{Process, printed, run, succeeds, until},
+};
+
+/// Prints the id of a grandchild that has left its session and ignores SIGTERM, and waits.
+const STUBBORN: &str = "(setsid sh -c 'trap \"\" TERM; echo child $$; exec sleep 600' &); sleep 600";
+
+fn lock(cluster: &Cluster, options: &[&str], script: &str) -> Command {
+    let mut lock = cluster.client(&[&["lock", "door"], options].concat());
+    lock.args(["--", "sh", "-c", script]);
+    lock
+}
+
+fn id_after(process: &mut Process, word: &str) -> String {
+    process.wait_for(word).trim_start_matches(word).trim().to_owned()
+}
+
+fn is_running(id: &str) -> bool {
+    fs::read_to_string(format!("/proc/{id}/stat")).is_ok_and(|stat| !stat.contains(") Z"))
+}
+
+#[test]
+fn waiters_get_the_lock_in_order_with_growing_numbers() {
+    let cluster = Cluster::start();
+    let mut holder =
+        Process::start(&mut lock(&cluster, &["--name", "ada", "--ttl", "1h"], "echo held; exec sleep 600"));
+    holder.wait_for("held");
+    let refused = run(&mut lock(&cluster, &["--wait", "0s"], "echo ran"));
+    let expected = "error: the lock `door` is not free, so the command was not run: ada holds it\n";
+    assert_eq!((refused.status.code(), &*printed(&refused)), (Some(5), expected));
+
+    let wait = |name: &str| {
+        let script = format!("echo {name} $QUORATE_LOCK_NUMBER >> order");
+        let mut waiter = Process::start(&mut lock(&cluster, &["--ttl", "1h"], &script));
+        waiter.wait_for("waiting for the lock `door`: ada holds it");
+        waiter
+    };
+    let [bea, impatient, cai, dan] = ["bea", "impatient", "cai", "dan"].map(wait);
+    impatient.interrupt();
+    assert_eq!(impatient.wait().0, Some(130));
+    succeeds(&cluster.run_client(&["propose", "door", "a value is no lock"]));
+    holder.terminate();
+    assert_eq!(holder.wait().0, Some(128 + 15));
+    for waiter in [bea, cai, dan] {
+        assert_eq!(waiter.wait().0, Some(0));
+    }
+    let order = fs::read_to_string(cluster.folder().join("order")).expect("the commands have run");
+    let (names, numbers): (Vec<&str>, Vec<&str>) =
+        order.lines().filter_map(|line| line.split_once(' ')).unzip();
+    assert_eq!(names, ["bea", "cai", "dan"]);
+    assert!(
+        numbers.iter().map(|number| number.parse::<u64>().expect("a number")).is_sorted_by(|a, b| a < b),
+        "{order}"
+    );
+}
+
+#[test]
+fn the_command_has_the_callers_streams_and_no_others_and_gives_its_exit_code() {
+    let cluster = Cluster::start();
+    let input = cluster.folder().join("input");
+    fs::write(&input, "typed\n").expect("writable");
+    let script = "cat; ls /proc/$$/fd >&2; exit 42";
+    let output = run(lock(&cluster, &[], script).stdin(fs::File::open(&input).expect("readable")));
+    let unlocked = run(Command::new("sh").args(["-c", script]).stdin(Stdio::null()));
+    assert_eq!((output.status.code(), &output.stdout[..]), (Some(42), &b"typed\n"[..]));
+    assert_eq!(printed(&output), format!("typed\n{}", printed(&unlocked)));
+
+    let missing = run(cluster.client(&["lock", "door", "--ttl", "1h"]).args(["--", "no-such-program"]));
+    assert!(
+        missing.status.code() == Some(2) && printed(&missing).contains("cannot run `no-such-program`"),
+        "{missing:?}"
+    );
+    succeeds(&run(&mut lock(&cluster, &["--wait", "0s"], "true")));
+    let short = run(&mut lock(&cluster, &["--ttl", "10ms"], "true"));
+    assert!(
+        short.status.code() == Some(2) && printed(&short).contains("from 1 to 3600 seconds"),
+        "{short:?}"
+    );
+}
+
+#[test]
+fn a_holder_without_a_leader_stops_its_whole_command() {
+    let mut cluster = Cluster::start();
+    let mut holder = Process::start(&mut lock(&cluster, &["--ttl", "4s"], STUBBORN));
+    let child = id_after(&mut holder, "child");
+    cluster.coordinator().suspend();
+    holder.wait_for("the lock `door` is lost");
+    assert!(!is_running(&child));
+    cluster.coordinator().resume();
+    assert_eq!(holder.wait().0, Some(4));
+}
+
+#[test]
+fn the_command_ends_if_either_of_the_two_processes_is_killed() {
+    let cluster = Cluster::start();
+    let mut holder = Process::start(&mut lock(&cluster, &["--ttl", "4s"], STUBBORN));
+    let child = id_after(&mut holder, "child");
+    holder.kill();
+    until(|| is_running(&child), |is_running| !is_running);
+
+    let mut holder = Process::start(&mut lock(&cluster, &[], STUBBORN));
+    let child = id_after(&mut holder, "child");
+    let guard = holder.children().remove(0);
+    let guard = guard.file_name().and_then(|id| id.to_str()).expect("an id");
+    succeeds(&run(Command::new("sh").args(["-c", &format!("kill -KILL {guard}")])));
+    let (code, output) = holder.wait();
+    assert!(code == Some(4) && output.contains("the command was stopped") && !is_running(&child), "{output}");
+}
+
+#[test]
+fn a_holder_keeps_its_lock_across_a_crash_of_the_coordinator() {
+    let mut cluster = Cluster::start();
+    let script = "echo held; until test -e done; do sleep 0.05; done";
+    let mut holder = Process::start(&mut lock(&cluster, &["--name", "ada", "--ttl", "1m"], script));
+    holder.wait_for("held");
+    let mut waiter = Process::start(&mut lock(&cluster, &["--ttl", "1m"], "test -e done"));
+    waiter.wait_for("ada holds it");
+    cluster.crash_coordinator();
+    let refused = run(&mut lock(&cluster, &["--wait", "0s"], "true"));
+    assert!(printed(&refused).contains("ada holds it, and 1 other is ahead"), "{refused:?}");
+    fs::write(cluster.folder().join("done"), "").expect("writable");
+    assert_eq!([holder.wait().0, waiter.wait().0], [Some(0); 2]);
+}
