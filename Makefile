@@ -26,7 +26,7 @@ export CARGO_INCREMENTAL ?= 0
 .DEFAULT_GOAL := help
 
 .PHONY: help demo page quick test test-long test-platforms check build packages test-packages bench bench-peers clean format-check clippy doc optional-checks python \
-	javascript browser test-programs python-runtime test-runtime bench-python manual
+	javascript browser test-programs python-runtime test-runtime bench-python bench-shards manual
 
 help: ## list these commands
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1	\2/p' Makefile | expand -t 24
@@ -190,6 +190,12 @@ bench-python: build python-runtime ## Python functions on a cluster, beside nati
 	@$(MAKE) --no-print-directory $(PEERS)/installed
 	PYTHONPATH=benches:clients/python/src PYTHONPYCACHEPREFIX=$(abspath $(PEERS))/cache \
 		$(PEERS)/venv/bin/python -m python_jobs $(RELEASE) $(PYTHON_OPTIONS)
+
+bench-shards: build ## shards on three coordinators, and their writes beside etcd, in three minutes
+	@scripts/setup peers
+	@$(MAKE) --no-print-directory $(PEERS)/installed
+	PYTHONPATH=benches:clients/python/src PYTHONPYCACHEPREFIX=$(abspath $(PEERS))/cache \
+		$(PEERS)/venv/bin/python -m shared_state $(RELEASE)
 
 # Python's packages stay in this folder.
 $(PEERS)/installed: benches/peers/requirements.txt

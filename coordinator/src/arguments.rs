@@ -233,7 +233,7 @@ pub enum CoordinatorCommand {
     /// Store a small value under a key, once the cluster has agreed on it
     ///
     /// The value is recorded in the ledger, and needs no workers. With --if-version, the command is a
-    /// compare-and-set, which can serve as a lock.
+    /// compare-and-set. For a lock that ends with its holder, use `coordinator lock`.
     #[command(after_help = examples::PROPOSE)]
     Propose(Propose),
     /// Print the agreed value of a key

@@ -292,8 +292,8 @@ pub(crate) const PROPOSE: &str = "Examples:
   # Store a value
   coordinator propose team/budget 1200
 
-  # Take a lock; this fails if the key already has a value
-  coordinator propose team/lock ada --if-version 0";
+  # Claim a key; this fails if the key already has a value
+  coordinator propose team/on-call ada --if-version 0";
 
 pub(crate) const GET: &str = "Examples:
   # Print a value

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import unittest
 
+import quorate
 from browser import MISSING, Browser, is_installed, says
 from cluster import Cluster
 from test_units import DESKTOP, PHONE
-
-import quorate
 
 MARKUP = "<img src=x onerror=alert(1)>"
 LONGEST_PREFIX = "w" * 255 + "/"

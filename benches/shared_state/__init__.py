@@ -1,0 +1,1 @@
+"""The benchmark of shards. It runs in the virtual environment of `benches/peers/requirements.txt`."""
