@@ -8,8 +8,9 @@ use std::{
 
 use quorate_tests::{
     cluster::Cluster,
-    process::{Process, printed, run, succeeds, until},
+    process::{Process, command, printed, run, succeeds, until},
 };
+use serde_json::Value;
 
 /// Prints the id of a grandchild that has left its session and ignores SIGTERM, and waits.
 const STUBBORN: &str = "(setsid sh -c 'trap \"\" TERM; echo child $$; exec sleep 600' &); sleep 600";
@@ -26,6 +27,12 @@ fn id_after(process: &mut Process, word: &str) -> String {
 
 fn is_running(id: &str) -> bool {
     fs::read_to_string(format!("/proc/{id}/stat")).is_ok_and(|stat| !stat.contains(") Z"))
+}
+
+fn signal_guard(holder: &Process, signal: &str) {
+    let guard = holder.children().remove(0);
+    let guard = guard.file_name().and_then(|id| id.to_str()).expect("an id");
+    succeeds(&run(Command::new("sh").args(["-c", &format!("kill -{signal} {guard}")])));
 }
 
 #[test]
@@ -46,7 +53,7 @@ fn waiters_get_the_lock_in_order_with_growing_numbers() {
     };
     let [bea, impatient, cai, dan] = ["bea", "impatient", "cai", "dan"].map(wait);
     impatient.interrupt();
-    assert_eq!(impatient.wait().0, Some(130));
+    assert_eq!(impatient.wait().0, None, "it dies of the signal, so that a script stops too");
     succeeds(&cluster.run_client(&["propose", "door", "a value is no lock"]));
     holder.terminate();
     assert_eq!(holder.wait().0, Some(128 + 15));
@@ -76,7 +83,7 @@ fn the_command_has_the_callers_streams_and_no_others_and_gives_its_exit_code() {
 
     let missing = run(cluster.client(&["lock", "door", "--ttl", "1h"]).args(["--", "no-such-program"]));
     assert!(
-        missing.status.code() == Some(2) && printed(&missing).contains("cannot run `no-such-program`"),
+        missing.status.code() == Some(127) && printed(&missing).contains("cannot run `no-such-program`"),
         "{missing:?}"
     );
     succeeds(&run(&mut lock(&cluster, &["--wait", "0s"], "true")));
@@ -109,11 +116,59 @@ fn the_command_ends_if_either_of_the_two_processes_is_killed() {
 
     let mut holder = Process::start(&mut lock(&cluster, &[], STUBBORN));
     let child = id_after(&mut holder, "child");
-    let guard = holder.children().remove(0);
-    let guard = guard.file_name().and_then(|id| id.to_str()).expect("an id");
-    succeeds(&run(Command::new("sh").args(["-c", &format!("kill -KILL {guard}")])));
+    signal_guard(&holder, "KILL");
     let (code, output) = holder.wait();
     assert!(code == Some(4) && output.contains("the command was stopped") && !is_running(&child), "{output}");
+}
+
+#[test]
+fn the_command_ends_if_both_processes_are_killed_or_hung_up() {
+    let cluster = Cluster::start();
+    for (signal, script) in [("HUP", STUBBORN), ("KILL", "echo child $$; exec sleep 600")] {
+        let mut lock = cluster.client(&["lock", signal, "--ttl", "4s"]);
+        let mut holder = Process::start(lock.args(["--", "sh", "-c", script]));
+        let child = id_after(&mut holder, "child");
+        holder.suspend();
+        signal_guard(&holder, signal);
+        holder.kill();
+        until(|| is_running(&child), |is_running| !is_running);
+    }
+}
+
+#[test]
+fn a_signal_reaches_the_command_once_and_spares_its_clean_up() {
+    let cluster = Cluster::start();
+    let script = "trap 'sleep 0.2 && echo cleaned; exit 9' INT TERM; echo held; while :; do sleep 0.05; done";
+    for signal in [Process::interrupt, Process::terminate] {
+        let mut holder = Process::start(&mut lock(&cluster, &["--ttl", "1h"], script));
+        holder.wait_for("held");
+        signal(&holder);
+        assert_eq!(holder.wait(), (Some(9), "held\ncleaned".to_owned()));
+    }
+}
+
+#[test]
+fn a_client_with_a_piped_token_keeps_its_input_and_is_warned_when_it_is_revoked() {
+    let cluster = Cluster::start();
+    let input = cluster.folder().join("input");
+    fs::write(&input, format!("{}\ntyped\n", cluster.token("cai", &["--client"]))).expect("writable");
+    let script = "trap 'echo warned; exit' TERM; cat; while :; do sleep 0.05; done";
+    let mut client = command("coordinator");
+    client.args(["lock", "door", "--ttl", "1m", "--coordinator", "-", "--", "sh", "-c", script]);
+    client
+        .env("XDG_STATE_HOME", cluster.folder().join("cai"))
+        .stdin(fs::File::open(&input).expect("readable"));
+    let mut holder = Process::start(&mut client);
+    holder.wait_for("typed");
+    let clients: Value =
+        serde_json::from_str(&succeeds(&cluster.run_client(&["clients", "--json"]))).expect("JSON");
+    let cai = clients
+        .as_array()
+        .and_then(|all| all.iter().find(|client| client["operator"] == "cai"))
+        .expect("it is listed");
+    succeeds(&cluster.run_client(&["revoke", cai["client"].as_str().expect("a key")]));
+    let (code, output) = holder.wait();
+    assert!(code == Some(4) && output.contains("warned") && output.contains("revoked"), "{output}");
 }
 
 #[test]

@@ -656,7 +656,7 @@ impl MemberGroup for MemberService {
         self.health.borrow().clone()
     }
 
-    fn may_all_read_participants(&self) -> bool {
+    fn none_rejects_participants(&self) -> bool {
         !self.has_member_without_participants.load(Ordering::Relaxed)
     }
 

@@ -5,14 +5,17 @@ use std::sync::Arc;
 
 use group::{Group, GroupError};
 use ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, LedgerReader, PendingTree};
-use record::ledger::{Entry, Record};
+use record::{
+    ledger::{Entry, Record},
+    participation::Participation,
+};
 use tokio::sync::{
     mpsc::{self, error::TrySendError},
     watch,
 };
 use tokio_util::task::TaskTracker;
 use transport::task;
-use wire::limits::INPUT_QUEUE_MAX;
+use wire::{limits::INPUT_QUEUE_MAX, participant::SEAL_BYTES_MAX};
 
 use super::own_proposal::{OwnProposal, ProposedBatch};
 use crate::server::local_ledger::LocalLedger;
@@ -22,7 +25,7 @@ use crate::server::local_ledger::LocalLedger;
 const MERGE_BYTES: usize = 256 * 1024;
 /// A larger batch is split into several proposals.
 const PROPOSAL_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The estimated size of an entry, without its job text or value.
+/// The estimated size of an entry, without its job text, value or seals.
 const ENTRY_BYTES: usize = 1024;
 
 /// The `Committer` of a group's leader. It queues batches for the proposal task.
@@ -151,6 +154,10 @@ fn entry_bytes(entry: &Entry) -> usize {
         + match &entry.record {
             Record::Submitted(submitted) => submitted.text.len(),
             Record::Agreed(agreed) => agreed.value.as_ref().map_or(0, String::len),
+            Record::Participation(participation) => match &**participation {
+                Participation::Signed(signed) => signed.seals().len() * SEAL_BYTES_MAX,
+                _ => 0,
+            },
             _ => 0,
         }
 }

@@ -49,7 +49,7 @@ use wire::{
     status::JobProgress,
 };
 
-use self::{participants::StandingStreams, reports::ResultParts};
+use self::{participants::LongStreams, reports::ResultParts};
 use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
@@ -120,7 +120,7 @@ pub(crate) async fn serve(
     shared: &ServerContext,
     tasks: &TaskTracker,
 ) {
-    let standing = Arc::new(StandingStreams::new(connection.clone()));
+    let long_streams = Arc::new(LongStreams::new(connection.clone()));
     loop {
         let mut stream = match connection.accept_stream().await {
             Ok(stream) => stream,
@@ -128,13 +128,13 @@ pub(crate) async fn serve(
         };
         let shared = shared.clone();
         let connection = connection.clone();
-        let standing = Arc::clone(&standing);
+        let long_streams = Arc::clone(&long_streams);
         let watched = connection.clone();
         let stop = shared.stop.clone();
         let answer = task::boxed(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => {
-                    match handle_request(&mut stream, request, &connection, &standing, &shared).await {
+                    match handle_request(&mut stream, request, &connection, &long_streams, &shared).await {
                         Err(ClientRequestError::Refused(refusal)) => {
                             finish(&mut stream, &refusal.to_response(reads_codes)).await
                         }
@@ -174,7 +174,7 @@ async fn handle_request(
     stream: &mut Stream,
     request: Request,
     connection: &Connection,
-    standing: &StandingStreams,
+    long_streams: &LongStreams,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     let client = connection.peer();
@@ -345,11 +345,12 @@ async fn handle_request(
             agreed::history::send_values(stream, prefix, ChangeScope::History { from }, shared).await?
         }
         Request::Participant(request) => {
-            return Box::pin(participants::serve_participant(stream, request, client, standing, shared))
+            return Box::pin(participants::serve_participant(stream, request, client, long_streams, shared))
                 .await;
         }
         Request::Prefix(request) => {
-            return Box::pin(participants::serve_prefix(stream, request, requester, standing, shared)).await;
+            return Box::pin(participants::serve_prefix(stream, request, requester, long_streams, shared))
+                .await;
         }
         Request::Units(worker) => {
             let units = call_core(shared, |reply| CoreRequest::Units { worker, reply }).await?;

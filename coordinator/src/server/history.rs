@@ -110,9 +110,9 @@ impl FollowerReleases {
     }
 
     /// A member that has not answered yet counts as upgraded, so that locks work while a member is down.
-    pub(crate) fn may_all_read_participants(&self) -> bool {
+    pub(crate) fn none_rejects_participants(&self) -> bool {
         self.without_participants.are_absent()
-            && self.group.as_ref().is_none_or(|group| group.may_all_read_participants())
+            && self.group.as_ref().is_none_or(|group| group.none_rejects_participants())
     }
 }
 

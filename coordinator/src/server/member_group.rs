@@ -153,7 +153,7 @@ pub trait MemberGroup: Send + Sync {
     fn all_read_units(&self) -> bool;
 
     /// Returns whether no other member has said that it cannot decode the entries about participants.
-    fn may_all_read_participants(&self) -> bool;
+    fn none_rejects_participants(&self) -> bool;
 
     /// Starts transferring the leadership to the member at `address`.
     ///

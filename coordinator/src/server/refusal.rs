@@ -14,9 +14,7 @@ use transport::FrameError;
 use vote::Rejected;
 use wire::{
     ids::JobId,
-    limits::{
-        JOB_FILES_HELD_BYTES, PIECE_BYTES_MAX, PIECES_OPEN, SHARDS_MAX, SHARE_MAX, STANDING_STREAMS_MAX,
-    },
+    limits::{JOB_FILES_HELD_BYTES, LONG_STREAMS_MAX, PIECE_BYTES_MAX, PIECES_OPEN, SHARDS_MAX, SHARE_MAX},
     message::Response,
     refusal::{Refusal, RefusalCode},
 };
@@ -189,8 +187,8 @@ pub enum RequestRefusal {
          `coordinator shards PREFIX --free`"
     )]
     TooManyPrefixes { all: usize, operator: String, own: usize },
-    #[error("one connection may follow {STANDING_STREAMS_MAX} prefixes and locks at once")]
-    TooManyStandingStreams,
+    #[error("one connection may follow {LONG_STREAMS_MAX} prefixes and locks at once")]
+    TooManyLongStreams,
     #[error("a member or standby is too old to read the records of locks and shards; upgrade them all first")]
     FollowerKnowsNoParticipants,
 }
@@ -224,7 +222,7 @@ impl RequestRefusal {
             | Self::TooManyShards(_)
             | Self::TooManyParticipants { .. }
             | Self::TooManyPrefixes { .. }
-            | Self::TooManyStandingStreams
+            | Self::TooManyLongStreams
             | Self::Proposal(ProposalError::Full) => RefusalCode::OverLimit,
             Self::NotText(_)
             | Self::JobFile(_)

@@ -6,12 +6,18 @@
 use std::time::Duration;
 
 use shards::LOOK_INTERVAL_MS;
-use tokio::{sync::oneshot, time::sleep};
+use tokio::{
+    sync::oneshot,
+    time::{Instant, sleep},
+};
 
 use super::{
     ServerContext,
     core::{Attendance, CoreEvent, CoreRequest, ParticipationRequest},
 };
+
+/// The longest time that participants get after a slow confirmation.
+const CATCH_UP_MAX: Duration = Duration::from_millis(500);
 
 /// Runs until the core stops.
 pub(super) async fn run(shared: &ServerContext) -> Option<()> {
@@ -20,11 +26,17 @@ pub(super) async fn run(shared: &ServerContext) -> Option<()> {
         send(shared, ParticipationRequest::Attendance(reply)).await?;
         match attendance.await.ok()? {
             Attendance::Nobody => shared.arrivals.notified().await,
-            Attendance::Complete => sleep(Duration::from_millis(LOOK_INTERVAL_MS)).await,
-            Attendance::SomeSilent if shared.confirm_leadership().await => {
-                send(shared, ParticipationRequest::EndSilent).await?;
+            Attendance::AllHeard => sleep(Duration::from_millis(LOOK_INTERVAL_MS)).await,
+            Attendance::SomeSilent => {
+                let began = Instant::now();
+                if shared.confirm_leadership().await {
+                    // The answers to heartbeats have waited for the majority too, and so have the next heartbeats.
+                    sleep(began.elapsed().min(CATCH_UP_MAX)).await;
+                    send(shared, ParticipationRequest::EndSilent).await?;
+                } else {
+                    send(shared, ParticipationRequest::RenewAll).await?;
+                }
             }
-            Attendance::SomeSilent => send(shared, ParticipationRequest::RenewAll).await?,
         }
     }
 }

@@ -25,7 +25,7 @@ use wire::{
 
 use super::{
     openapi::{self, ApiSchemas, DescribedArgument, JsonOrOther},
-    shards::standing_permit,
+    shards::open_request_permit,
     state::ApiResult,
 };
 use crate::{cluster::ClusterHandle, http::error::ApiError, request::body};
@@ -96,11 +96,12 @@ pub(super) struct JoinBody {
 pub(super) struct WritesBody {
     /// Higher than that of the participant's previous batch. The last batch may be sent again, and is not applied twice.
     sequence: u64,
+    /// Each may also be an array of its key, value and epoch.
     writes: Vec<OwnedWrite>,
 }
 
 async fn parse<T: DeserializeOwned>(body: Body, bytes_max: usize) -> ApiResult<T> {
-    let text = body::text(body, "the body", bytes_max).await?;
+    let text = body::short_text(body, "the body", bytes_max).await?;
     serde_json::from_str(&text)
         .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("the body is invalid: {error}")))
 }
@@ -141,7 +142,7 @@ pub(super) async fn await_lock(
     State(cluster): State<Arc<ClusterHandle>>,
     key: ParticipantKey,
 ) -> ApiResult<JsonOrOther<Json<Place>>> {
-    let _permit = standing_permit()?;
+    let _permit = open_request_permit()?;
     let client = cluster.client_for_shards().await?;
     Ok(match timeout(LOCK_WAIT, client.await_lock(key.proof())).await {
         Ok(place) => JsonOrOther::Json(Json(place?)),

@@ -1,6 +1,6 @@
 //! Lists shards, and streams the updates of a sharded prefix as events.
 
-use std::{collections::BTreeMap, ops::Bound, sync::Arc};
+use std::{ops::Bound, sync::Arc, time::Duration};
 
 use axum::{
     Json,
@@ -12,7 +12,7 @@ use client::prefix_feed::PrefixFeed;
 use futures_util::stream;
 use record::participation::check_prefix;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use wire::{
     identity::NodeId,
@@ -22,21 +22,23 @@ use wire::{
 use super::state::{ApiResult, ApiState};
 use crate::{
     cluster::prefixes::MirroredPrefix,
-    http::{error::ApiError, events::event_stream},
+    http::{error::ApiError, events::event_stream_with_pulse},
 };
 
 /// The maximum number of requests that follow a prefix or await a lock. Such a participant takes up to three of the
 /// gateway's connections, so a quarter of these stay free for others.
-const STANDING_REQUESTS_MAX: usize = 256;
-static STANDING_REQUESTS: Semaphore = Semaphore::const_new(STANDING_REQUESTS_MAX);
+const OPEN_REQUESTS_MAX: usize = 256;
+static OPEN_REQUESTS: Semaphore = Semaphore::const_new(OPEN_REQUESTS_MAX);
+/// An idle stream has a comment this often, so that a participant soon notices a stream that has stalled.
+const PULSE: Duration = Duration::from_secs(1);
 /// A larger update is sent as several events.
 const EVENT_BYTES: usize = 128 * 1024;
 
 /// Takes a place for a request that follows a prefix or awaits a lock.
-pub(super) fn standing_permit() -> ApiResult<SemaphorePermit<'static>> {
-    STANDING_REQUESTS.try_acquire().map_err(|_| {
+pub(super) fn open_request_permit() -> ApiResult<SemaphorePermit<'static>> {
+    OPEN_REQUESTS.try_acquire().map_err(|_| {
         let error = format!(
-            "{STANDING_REQUESTS_MAX} participants follow a prefix or await a lock through this gateway, which is its \
+            "{OPEN_REQUESTS_MAX} participants follow a prefix or await a lock through this gateway, which is its \
              limit; start another gateway"
         );
         ApiError::new(StatusCode::TOO_MANY_REQUESTS, error)
@@ -63,12 +65,15 @@ pub(super) async fn updates(
 ) -> ApiResult<Response> {
     let prefix = prefix.unwrap_or_default();
     check_prefix(&prefix).map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error.to_string()))?;
-    let permit = standing_permit()?;
+    let permit = open_request_permit()?;
     let MirroredPrefix { whole, feed } = shared.prefixes.follow(&shared.cluster, &prefix).await?;
     let events = UpdateEvents { unsent: Some(UnsentUpdate { update: whole, from: Bound::Unbounded }), feed };
-    Ok(event_stream(stream::unfold((events, permit), async |(mut events, permit)| {
-        Some((events.next().await?, (events, permit)))
-    })))
+    Ok(event_stream_with_pulse(
+        PULSE,
+        stream::unfold((events, permit), async |(mut events, permit)| {
+            Some((events.next().await?, (events, permit)))
+        }),
+    ))
 }
 
 /// One event. Only the last one of an update has its shards.
@@ -76,11 +81,16 @@ pub(super) async fn updates(
 struct UpdatePart<'u> {
     kind: UpdateKind,
     ledger_size: u64,
-    values: BTreeMap<&'u str, Option<&'u str>>,
+    #[serde(serialize_with = "as_object")]
+    values: Vec<(&'u str, Option<&'u str>)>,
     shards: &'u [NamedShard],
     departed: &'u [NodeId],
     /// Whether the next event continues this update.
     more: bool,
+}
+
+fn as_object<S: Serializer>(values: &[(&str, Option<&str>)], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(values.iter().copied())
 }
 
 /// An update whose values from a key on are still to be sent.
@@ -104,7 +114,7 @@ impl UpdateEvents {
         let mut part = UpdatePart {
             kind: *kind,
             ledger_size: *ledger_size,
-            values: BTreeMap::new(),
+            values: Vec::new(),
             shards,
             departed,
             more: false,
@@ -120,7 +130,7 @@ impl UpdateEvents {
                 break;
             }
             bytes += key.len() + value.as_deref().map_or(0, str::len);
-            part.values.insert(key, value.as_deref());
+            part.values.push((key, value.as_deref()));
         }
         Some(serde_json::to_string(&part).map(|data| Event::default().data(data)).map_err(axum::Error::new))
     }

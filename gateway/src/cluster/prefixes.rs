@@ -3,7 +3,7 @@
 //! After a change of the leader, the mirror fetches the whole prefix again, and passes on only the differences.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     pin::pin,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
@@ -21,10 +21,7 @@ use tokio::{
     time::{interval, timeout},
 };
 use transport::{Backoff, task};
-use wire::{
-    identity::NodeId,
-    shards::{NamedShard, PrefixUpdate, UpdateKind},
-};
+use wire::shards::{PrefixUpdate, UpdateKind};
 
 use super::ClusterHandle;
 use crate::http::error::ApiError;
@@ -107,11 +104,11 @@ async fn mirror(
             }
             update = updates.next() => match update {
                 Some(Ok(update)) if update.kind == UpdateKind::Whole => {
-                    followers.publish(differences(&whole, &update));
+                    followers.publish(whole.differences_to(&update));
                     whole = Arc::new(update);
                 }
                 Some(Ok(update)) => {
-                    apply(Arc::make_mut(&mut whole), &update);
+                    Arc::make_mut(&mut whole).apply(&update);
                     followers.publish(update);
                 }
                 // Each follower connects again, and then learns the refusal.
@@ -157,77 +154,5 @@ async fn next_update(
             }
         }
         backoff.wait().await;
-    }
-}
-
-fn apply(whole: &mut PrefixUpdate, update: &PrefixUpdate) {
-    whole.ledger_size = update.ledger_size;
-    for (key, value) in &update.values {
-        match value {
-            Some(_) => whole.values.insert(Arc::clone(key), value.clone()),
-            None => whole.values.remove(key),
-        };
-    }
-    if !update.has_only_values() {
-        let replaced: BTreeSet<NodeId> = update.shards.iter().map(|shard| shard.owner_key).collect();
-        whole.shards.retain(|shard| {
-            !replaced.contains(&shard.owner_key) && !update.departed.contains(&shard.owner_key)
-        });
-        whole.shards.extend(update.shards.iter().cloned());
-    }
-}
-
-/// Returns the update that leads from one whole state to another.
-fn differences(old: &PrefixUpdate, new: &PrefixUpdate) -> PrefixUpdate {
-    let changed = new.values.iter().filter(|(key, value)| old.values.get(*key) != Some(value));
-    let changed = changed.map(|(key, value)| (Arc::clone(key), value.clone()));
-    let deleted = old.values.keys().filter(|key| !new.values.contains_key(*key));
-    let mut old_shards: BTreeMap<NodeId, &NamedShard> =
-        old.shards.iter().map(|shard| (shard.owner_key, shard)).collect();
-    let shards = new.shards.iter().filter(|shard| old_shards.remove(&shard.owner_key) != Some(shard));
-    let shards = shards.cloned().collect();
-    PrefixUpdate {
-        kind: UpdateKind::Resumed,
-        ledger_size: new.ledger_size,
-        values: changed.chain(deleted.map(|key| (Arc::clone(key), None))).collect(),
-        shards,
-        departed: old_shards.into_keys().collect(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use wire::shards::HashRange;
-
-    use super::*;
-
-    fn whole(ledger_size: u64, values: &[(&str, &str)], owners: &[(u8, u64)]) -> PrefixUpdate {
-        let shard = |(owner, epoch): &(u8, u64)| NamedShard {
-            range: HashRange::ALL,
-            owner: owner.to_string(),
-            owner_key: NodeId([*owner; 32]),
-            backup_key: None,
-            epoch: *epoch,
-        };
-        PrefixUpdate {
-            values: values.iter().map(|(key, value)| ((*key).into(), Some((*value).into()))).collect(),
-            shards: owners.iter().map(shard).collect(),
-            ..PrefixUpdate::new(UpdateKind::Whole, ledger_size)
-        }
-    }
-
-    #[test]
-    fn the_differences_lead_to_the_new_state_and_omit_what_has_not_changed() {
-        let mut old =
-            whole(5, &[("same", "1"), ("changed", "1"), ("deleted", "1")], &[(1, 1), (2, 2), (3, 3)]);
-        let new = whole(9, &[("same", "1"), ("changed", "2"), ("added", "")], &[(1, 1), (2, 7), (4, 8)]);
-        let update = differences(&old, &new);
-        assert_eq!(
-            update.values.keys().map(AsRef::as_ref).collect::<Vec<&str>>(),
-            ["added", "changed", "deleted"]
-        );
-        assert_eq!(update.shards, new.shards[1..]);
-        apply(&mut old, &update);
-        assert_eq!(old, new);
     }
 }

@@ -8,7 +8,7 @@ use std::{
 };
 
 use axum::{
-    body::{Body, BodyDataStream, Bytes},
+    body::{Body, BodyDataStream, Bytes, HttpBody as _, to_bytes},
     http::StatusCode,
 };
 use futures_util::StreamExt as _;
@@ -86,6 +86,18 @@ pub(crate) async fn text(body: Body, name: &'static str, bytes_max: usize) -> Re
         String::from_utf8(bytes).map_err(|_| BodyTextError::NotUtf8 { name })
     };
     parse(body, read).await
+}
+
+/// Like [`text`], but saves the other thread if the request announces a length within the limit.
+pub(crate) async fn short_text(body: Body, name: &'static str, bytes_max: usize) -> Result<String, ApiError> {
+    if body.size_hint().exact().is_none_or(|bytes| bytes > bytes_max as u64) {
+        return text(body, name, bytes_max).await;
+    }
+    let read = async { timeout(SILENCE_MAX, to_bytes(body, bytes_max)).await?.map_err(io::Error::other) };
+    let bytes = read.await.map_err(|error| BodyTextError::Broken { name, error });
+    let text =
+        bytes.and_then(|bytes| String::from_utf8(bytes.into()).map_err(|_| BodyTextError::NotUtf8 { name }));
+    text.map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error.to_string()))
 }
 
 /// Fails once it has read `left` bytes. The parser sets `left` for each field, as a string is held whole.

@@ -113,9 +113,10 @@ impl LedgerHistory {
         let tenure = self.tenures[&key];
         assert_eq!(by, tenure.owner, "the writer of {key} at position {position} is not its owner");
         let batch =
-            self.batch.as_ref().filter(|batch| batch.participant == by).expect("the writer has signed");
+            self.batch.as_ref().filter(|batch| batch.participant() == by).expect("the writer has signed");
         let digest = WriteSeal::digest_of(&key, Some(&value));
-        let epoch = batch.seals.iter().find(|seal| seal.digest == digest).expect("the write is signed").epoch;
+        let epoch =
+            batch.seals().iter().find(|seal| seal.digest == digest).expect("the write is signed").epoch;
         assert!(
             epoch >= tenure.since,
             "the write of {key} at position {position} has the old epoch {epoch}: {tenure:?}"

@@ -2,7 +2,8 @@
 //! `coordinator lock` has ended.
 //!
 //! The guard has a process group of its own, so Ctrl-Z does not suspend it. The command gets the caller's standard
-//! streams, so orders and the report travel through two further pipes.
+//! streams, so orders and the report travel through two further pipes. The guard starts the command through a third
+//! process, which ties itself to the guard's life and then becomes the command.
 
 use std::{
     ffi::OsString,
@@ -18,8 +19,11 @@ use std::{
     time::Duration,
 };
 
-use nix::fcntl::{FcntlArg, FdFlag, fcntl};
-use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, getpgid, getppid, wait};
+use nix::{
+    fcntl::{FcntlArg, FdFlag, fcntl},
+    unistd::{getpgid, getpgrp, getppid},
+};
+use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, Lines},
     net::unix::pipe,
@@ -28,6 +32,7 @@ use tokio::{
 use super::{
     clock, descendants,
     orders::{Lease, Order, Report, line},
+    signals,
 };
 
 /// The variable in which the command finds the holder's number.
@@ -53,10 +58,13 @@ impl GuardProcess {
         for descriptor in &inherited {
             fcntl(descriptor, FcntlArg::F_SETFD(FdFlag::empty()))?;
         }
-        let mut guard = tokio::process::Command::new(std::env::current_exe()?);
-        guard.args(["lock", "guarded", "--config", "", "--guard"]);
-        guard.args(inherited.iter().map(|descriptor| descriptor.as_raw_fd().to_string()));
-        guard.arg("--").args(command).process_group(0).spawn()?;
+        let mut guard = own_executable()?;
+        guard.arg("--guard").args(inherited.iter().map(|descriptor| descriptor.as_raw_fd().to_string()));
+        // A process group that was made outside this PID namespace has no id here, so the command could not return to it.
+        if getpgrp().as_raw() != 0 {
+            guard.process_group(0);
+        }
+        tokio::process::Command::from(guard).arg("--").args(command).spawn()?;
         Ok(Self {
             orders: pipe::Sender::from_owned_fd(orders.into())?,
             report: tokio::io::BufReader::new(pipe::Receiver::from_owned_fd(report.into())?).lines(),
@@ -72,6 +80,15 @@ impl GuardProcess {
     pub(super) async fn report(&mut self) -> Option<Report> {
         serde_json::from_str(&self.report.next_line().await.ok()??).ok()
     }
+}
+
+/// Begins a command line for one of the hidden roles of `coordinator lock`.
+fn own_executable() -> io::Result<Command> {
+    // This name stays valid if the executable is replaced while the guard waits for the lock.
+    let path = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { std::env::current_exe()? };
+    let mut command = Command::new(path);
+    command.arg0("coordinator").args(["lock", "guarded", "--config", ""]);
+    Ok(command)
 }
 
 enum Event {
@@ -91,7 +108,7 @@ pub(super) fn run(pipes: &[RawFd], command: &[OsString]) -> io::Result<ExitCode>
     let mut report = reopen(report, File::options().write(true))?;
     descendants::adopt_orphans();
     // A service manager signals every process of a service, and the guard must outlive the command.
-    let _ignored = cli::next_signal();
+    signals::block_all_requests_to_end()?;
     let Some(Order::Start { number, lease }) = orders.next() else { return Ok(ExitCode::SUCCESS) };
 
     let (events, queue) = sync_channel(EVENTS_MAX);
@@ -105,12 +122,9 @@ pub(super) fn run(pipes: &[RawFd], command: &[OsString]) -> io::Result<ExitCode>
         match start(command, number) {
             Ok(child) => {
                 thread::spawn(move || reap(child, &events));
-                watch(&queue, lease)
+                watch(child, &queue, lease)
             }
-            Err(error) => {
-                let program = command.first().cloned().unwrap_or_default();
-                Report::NotStarted(format!("cannot run `{}`: {error}", program.display()))
-            }
+            Err(error) => Report::NotStarted(error.to_string()),
         }
     };
     // Nobody reads it if `coordinator lock` has ended.
@@ -126,11 +140,29 @@ fn reopen(descriptor: RawFd, options: &std::fs::OpenOptions) -> io::Result<File>
 }
 
 fn start(command: &[OsString], number: u64) -> io::Result<Pid> {
+    let mut tied = own_executable()?;
+    tied.args(["--tied-to", &std::process::id().to_string(), "--"]).args(command);
+    tied.env(NUMBER_VARIABLE, number.to_string());
+    let callers_group = getpgid(Some(getppid()))?;
+    if callers_group != getpgrp() {
+        tied.process_group(callers_group.as_raw());
+    }
+    Ok(Pid::from_child(&tied.spawn()?))
+}
+
+/// Becomes the command. On Linux, that is killed when the guard with the id `guard` is. Returns only if the command cannot
+/// be run, and then with the code that a shell gives.
+pub(super) fn become_command(guard: i32, command: &[OsString]) -> io::Result<ExitCode> {
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-    let callers_group = getpgid(getppid())?.as_raw_nonzero().get();
-    let mut command = Command::new(program);
-    command.args(arguments).env(NUMBER_VARIABLE, number.to_string()).process_group(callers_group);
-    Ok(Pid::from_child(&command.spawn()?))
+    #[cfg(target_os = "linux")]
+    rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
+    if getppid().as_raw() != guard {
+        return Err(io::Error::other("the guard has ended"));
+    }
+    signals::unblock_all()?;
+    let error = Command::new(program).args(arguments).exec();
+    eprintln!("error: cannot run `{}`: {error}", program.display());
+    Ok(ExitCode::from(if error.kind() == io::ErrorKind::NotFound { 127 } else { 126 }))
 }
 
 /// Waits for the command, and for every orphan that the guard adopts.
@@ -157,26 +189,31 @@ fn next_before(queue: &Receiver<Event>, deadline_ms: u64) -> Option<Event> {
     }
 }
 
-fn watch(queue: &Receiver<Event>, mut lease: Lease) -> Report {
+fn watch(child: Pid, queue: &Receiver<Event>, mut lease: Lease) -> Report {
     let mut was_signalled = false;
     loop {
         match next_before(queue, lease.terminate_at_ms) {
             Some(Event::Order(Order::Renew(renewed) | Order::Start { lease: renewed, .. })) => {
                 lease = renewed
             }
-            Some(Event::Order(Order::TerminalHasInterrupted)) => was_signalled = true,
-            Some(Event::Order(Order::Interrupt)) => was_signalled |= descendants::signal_all(Signal::INT),
-            Some(Event::Order(Order::Terminate)) => was_signalled |= descendants::signal_all(Signal::TERM),
+            Some(Event::Order(Order::Signal(received))) => {
+                was_signalled = true;
+                if !received.is_from_terminal {
+                    // The command may have just ended.
+                    let _ =
+                        kill_process(child, if received.is_interrupt { Signal::INT } else { Signal::TERM });
+                }
+            }
             Some(Event::Exited(status)) => {
                 // A command that has ended by itself may leave a service running. Any other leaves unfinished work.
                 let is_complete = status.exited() && !was_signalled;
                 if !is_complete && !stop(queue, lease) {
                     return Report::Unstoppable;
                 }
-                let code = status.exit_status().or_else(|| Some(128 + status.terminating_signal()?));
-                return Report::Exited(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX));
+                let code = status.exit_status().and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX);
+                return status.terminating_signal().map_or(Report::Exited(code), Report::Signalled);
             }
-            Some(Event::Abandoned | Event::AllExited) | None => {
+            Some(Event::Order(Order::Stop) | Event::Abandoned | Event::AllExited) | None => {
                 return if stop(queue, lease) { Report::Stopped } else { Report::Unstoppable };
             }
         }
@@ -188,6 +225,8 @@ fn watch(queue: &Receiver<Event>, mut lease: Lease) -> Report {
 fn stop(queue: &Receiver<Event>, lease: Lease) -> bool {
     let deadline_ms = lease.kill_at_ms.min(clock::now_ms() + lease.notice_ms());
     if clock::now_ms() < deadline_ms && descendants::signal_all(Signal::TERM) {
+        // A process that Ctrl-Z has suspended could not act on the signal.
+        descendants::signal_all(Signal::CONT);
         while next_before(queue, deadline_ms).is_some_and(|event| !matches!(event, Event::AllExited)) {}
     }
     descendants::kill_all()

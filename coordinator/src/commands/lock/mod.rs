@@ -8,19 +8,14 @@ mod descendants;
 mod guard;
 mod orders;
 mod participant;
+mod signals;
 
-use std::{
-    fs::File,
-    pin::{Pin, pin},
-    process::ExitCode,
-    time::Duration,
-};
+use std::{pin::pin, process::ExitCode, time::Duration};
 
-use cli::{Signal, next_signal};
 use client::participants::{has_ended, new_key};
-use rustix::{process::getpgrp, termios::tcgetpgrp};
+use record::participation::check_application;
 use tokio::{
-    sync::watch,
+    sync::{mpsc, watch},
     time::{sleep, timeout},
 };
 use wire::participant::{Application, LockQueue, ParticipantProof, Place, Subject};
@@ -29,28 +24,32 @@ use self::{
     guard::GuardProcess,
     orders::{Lease, Order, Report},
     participant::{Heard, LeaderLink},
+    signals::ReceivedSignal,
 };
-use super::session;
 use crate::{
     arguments::Lock,
-    exit::{CommandError, INTERRUPTED, UNREACHABLE},
+    exit::{CommandError, UNREACHABLE},
 };
 
 /// How long the command tries to tell the leader that the lock is free. Otherwise the lock ends with its time to live.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
-
-type NextSignal = Pin<Box<dyn Future<Output = Signal> + Send>>;
+/// How long a new holder waits for a heartbeat that is answered in time.
+const FRESH_LEASE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A lock that this process holds.
 struct HeldLock {
     place: Place,
     heard: watch::Receiver<Heard>,
+    lease: Lease,
 }
 
 pub(super) async fn run(arguments: Lock) -> Result<ExitCode, CommandError> {
-    let Lock { key, ttl, wait, holder, guard, command, reach } = arguments;
+    let Lock { key, ttl, wait, holder, guard, tied_to, command, reach } = arguments;
     if let Some(pipes) = guard {
         return guard::run(&pipes, &command).map_err(CommandError::Runtime);
+    }
+    if let Some(guard) = tied_to {
+        return guard::become_command(guard, &command).map_err(CommandError::Runtime);
     }
     let subject = Subject::Lock(key.clone());
     let application = Application {
@@ -59,27 +58,43 @@ pub(super) async fn run(arguments: Lock) -> Result<ExitCode, CommandError> {
             .map_or(subject.default_ttl_ms(), |ttl| u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX)),
         subject,
     };
-    record::participation::check_application(&application)
-        .map_err(|error| CommandError::Input(error.to_string()))?;
-    let link = LeaderLink::new(session::client(&reach).await?);
+    check_application(&application).map_err(|error| CommandError::Input(error.to_string()))?;
+    // This may wait for a pasted token, which Ctrl-C must be able to end.
+    let target = client::reach::target(&reach)?;
+    let mut signals = signals::receive().map_err(CommandError::Runtime)?;
     let guard = GuardProcess::start(&command).map_err(CommandError::Runtime)?;
+    let link = tokio::select! {
+        client = client::Client::connect(&target) => LeaderLink::new(client?),
+        Some(signal) = signals.recv() => return Ok(signals::exit_by(signal.number())),
+    };
 
-    let mut signal: NextSignal = Box::pin(next_signal());
     let mut joined = None;
-    let acquired = tokio::select! {
-        held = acquire(&link, &application, wait, &mut joined) => held.map(Some),
-        _ = &mut signal => Ok(None),
+    let ending = tokio::select! {
+        acquired = acquire(&link, &application, wait, &mut joined) => match acquired {
+            Ok(held) => Ok(hold(held, guard, &mut signals).await),
+            Err(error) => Err(error),
+        },
+        Some(signal) = signals.recv() => Ok(Report::Signalled(signal.number())),
     };
-    let ended = match acquired {
-        Ok(Some(held)) => hold(held, guard, signal, &key).await,
-        Ok(None) => Ok(ExitCode::from(INTERRUPTED)),
-        Err(error) => Err(error),
-    };
-    if let Some(proof) = joined {
+    // A process that still runs gets at least the time to live.
+    if let Some(proof) = joined.filter(|_| !matches!(ending, Ok(Report::Unstoppable))) {
         let _ = timeout(LEAVE_TIMEOUT, link.leave(proof)).await;
     }
     link.close().await;
-    ended
+    match ending? {
+        Report::Exited(code) => return Ok(ExitCode::from(code)),
+        Report::Signalled(number) => return Ok(signals::exit_by(number)),
+        Report::NotStarted(reason) => return Err(CommandError::Runtime(std::io::Error::other(reason))),
+        Report::Stopped => eprintln!(
+            "error: the lock `{key}` is lost, because its lease was not renewed; the command was stopped"
+        ),
+        Report::Unstoppable => {
+            eprintln!(
+                "error: the lock `{key}` is lost, but a process of the command could not be stopped and still runs"
+            );
+        }
+    }
+    Ok(ExitCode::from(UNREACHABLE))
 }
 
 /// Waits for the lock, but for at most `wait` once it is known to be held. `joined` has the participant that must leave.
@@ -94,25 +109,24 @@ async fn acquire(
     loop {
         let proof = *joined.insert(ParticipantProof::new(&new_key()?));
         let (place, heard) = link.join(proof, application).await?;
-        let Some(queue) = &place.waits_for else {
-            match with_fresh_lease(HeldLock { place, heard }).await {
-                Some(held) => return Ok(held),
-                None => continue,
-            }
-        };
-        let queue = describe(queue);
-        if wait != Some(Duration::ZERO) {
-            eprintln!("waiting for {subject}: {queue}");
-        }
-        let granted = tokio::select! {
-            granted = link.await_lock(proof) => granted,
-            () = &mut patience => {
-                return Err(CommandError::refused(format!("{subject} is not free, so the command was not run: {queue}")));
+        let granted = match place.waits_for.as_ref().map(describe) {
+            None => Ok(place),
+            Some(queue) => {
+                if wait != Some(Duration::ZERO) {
+                    eprintln!("waiting for {subject}: {queue}");
+                }
+                tokio::select! {
+                    granted = link.await_lock(proof) => granted,
+                    () = &mut patience => {
+                        let reason = format!("{subject} is not free, so the command was not run: {queue}");
+                        return Err(CommandError::refused(reason));
+                    }
+                }
             }
         };
         match granted {
             Ok(place) => {
-                if let Some(held) = with_fresh_lease(HeldLock { place, heard }).await {
+                if let Some(held) = with_fresh_lease(place, heard).await? {
                     return Ok(held);
                 }
             }
@@ -132,64 +146,47 @@ fn describe(LockQueue { holder, waiters }: &LockQueue) -> String {
 }
 
 /// Waits until the lease has time left for the command. Returns `None` if the participant has ended.
-async fn with_fresh_lease(mut held: HeldLock) -> Option<HeldLock> {
+async fn with_fresh_lease(
+    place: Place,
+    mut heard: watch::Receiver<Heard>,
+) -> Result<Option<HeldLock>, CommandError> {
     let is_settled = |heard: &Heard| match *heard {
-        Heard::At(sent_ms) => Lease::after(sent_ms, &held.place).is_fresh(clock::now_ms()),
+        Heard::At(sent_ms) => Lease::after(sent_ms, &place).is_fresh(clock::now_ms()),
         Heard::Ended => true,
     };
-    let heard = *held.heard.wait_for(is_settled).await.ok()?;
-    (heard != Heard::Ended).then_some(held)
+    let settled = timeout(FRESH_LEASE_TIMEOUT, heard.wait_for(is_settled)).await.map_err(|_| {
+        CommandError::Broken(
+            "no heartbeat is answered in time, so the command was not run; a slow link needs a longer --ttl"
+                .to_owned(),
+        )
+    })?;
+    Ok(match settled.map_or(Heard::Ended, |settled| *settled) {
+        Heard::At(sent_ms) => Some(HeldLock { lease: Lease::after(sent_ms, &place), place, heard }),
+        Heard::Ended => None,
+    })
 }
 
 /// Has the guard run the command, and renews its lease until the command has ended.
 async fn hold(
-    mut held: HeldLock,
+    held: HeldLock,
     mut guard: GuardProcess,
-    mut signal: NextSignal,
-    key: &str,
-) -> Result<ExitCode, CommandError> {
-    let lease = |heard: &mut watch::Receiver<Heard>| match *heard.borrow_and_update() {
-        Heard::At(sent_ms) => Lease::after(sent_ms, &held.place),
-        Heard::Ended => Lease::OVER,
-    };
-    guard.send(Order::Start { number: held.place.number, lease: lease(&mut held.heard) }).await;
+    signals: &mut mpsc::Receiver<ReceivedSignal>,
+) -> Report {
+    let HeldLock { place, mut heard, lease } = held;
+    guard.send(Order::Start { number: place.number, lease }).await;
     let report = loop {
-        tokio::select! {
+        let order = tokio::select! {
             report = guard.report() => break report,
-            Ok(()) = held.heard.changed() => guard.send(Order::Renew(lease(&mut held.heard))).await,
-            received = &mut signal => {
-                signal = Box::pin(next_signal());
-                guard.send(match received {
-                    Signal::Interrupt if is_in_foreground() => Order::TerminalHasInterrupted,
-                    Signal::Interrupt => Order::Interrupt,
-                    Signal::Terminate => Order::Terminate,
-                }).await;
-            }
-        }
+            Ok(()) = heard.changed() => match *heard.borrow_and_update() {
+                Heard::At(sent_ms) => Order::Renew(Lease::after(sent_ms, &place)),
+                Heard::Ended => Order::Stop,
+            },
+            Some(signal) = signals.recv() => Order::Signal(signal),
+        };
+        guard.send(order).await;
     };
-    match report {
-        Some(Report::Exited(code)) => return Ok(ExitCode::from(code)),
-        Some(Report::NotStarted(reason)) => return Err(CommandError::Input(reason)),
-        Some(Report::Stopped) => {
-            eprintln!(
-                "error: the lock `{key}` is lost, because no leader confirmed it in time; the command was stopped"
-            );
-        }
-        Some(Report::Unstoppable) => {
-            eprintln!(
-                "error: the lock `{key}` is lost, but a process of the command could not be stopped and still runs"
-            );
-        }
-        None => {
-            let state =
-                if descendants::kill_all() { "was stopped" } else { "could not be stopped and still runs" };
-            eprintln!("error: the process that watched over the command has ended; the command {state}");
-        }
-    }
-    Ok(ExitCode::from(UNREACHABLE))
-}
-
-/// Returns whether Ctrl-C at the terminal reaches this process group, and so also the command.
-fn is_in_foreground() -> bool {
-    File::open("/dev/tty").is_ok_and(|terminal| tcgetpgrp(&terminal) == Ok(getpgrp()))
+    report.unwrap_or_else(|| {
+        eprintln!("the process that watched over the command has ended");
+        if descendants::kill_all() { Report::Stopped } else { Report::Unstoppable }
+    })
 }

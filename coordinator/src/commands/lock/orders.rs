@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 use wire::participant::Place;
 
-/// The share of a lease that a command has between SIGTERM and SIGKILL is one in this number.
-const LEASE_PER_NOTICE: u64 = 5;
+use super::signals::ReceivedSignal;
+
+/// The part of a lease that lies between SIGTERM and SIGKILL.
+const NOTICE_PERCENT: u64 = 20;
 
 /// How long the command may run, by [the clock](super::clock).
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -14,12 +16,10 @@ pub(super) struct Lease {
 }
 
 impl Lease {
-    pub(super) const OVER: Self = Self { terminate_at_ms: 0, kill_at_ms: 0 };
-
     /// Returns the lease of a heartbeat that was sent at this time, and then answered.
     pub(super) fn after(sent_ms: u64, place: &Place) -> Self {
         let kill_at_ms = sent_ms.saturating_add(place.lease_ms);
-        Self { terminate_at_ms: kill_at_ms - place.lease_ms / LEASE_PER_NOTICE, kill_at_ms }
+        Self { terminate_at_ms: kill_at_ms - place.lease_ms / 100 * NOTICE_PERCENT, kill_at_ms }
     }
 
     pub(super) fn notice_ms(self) -> u64 {
@@ -40,19 +40,19 @@ pub(super) enum Order {
         lease: Lease,
     },
     Renew(Lease),
-    /// Passes SIGINT on.
-    Interrupt,
-    /// The command has got SIGINT already.
-    TerminalHasInterrupted,
-    /// Passes SIGTERM on.
-    Terminate,
+    /// The lease will not be renewed.
+    Stop,
+    /// Passes a signal on, unless the command has got it already.
+    Signal(ReceivedSignal),
 }
 
 /// How the command has ended.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Report {
-    /// Within its lease, with this code. A signal counts as 128 plus its number, as in a shell.
+    /// Within its lease, with this code.
     Exited(u8),
+    /// Within its lease, by the signal with this number.
+    Signalled(i32),
     NotStarted(String),
     /// The lease ran out.
     Stopped,

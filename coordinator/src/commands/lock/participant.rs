@@ -58,7 +58,7 @@ impl LeaderLink {
                 Ok((request(client).await?, sent_ms))
             };
             match attempt.await {
-                Err(error) if may_pass(&error) && clock::now_ms() < deadline_ms => {
+                Err(error) if is_transient(&error) && clock::now_ms() < deadline_ms => {
                     debug!(%error, "trying again")
                 }
                 answered => return answered,
@@ -131,6 +131,6 @@ impl LeaderLink {
 }
 
 /// Returns whether a leader may answer the same request later.
-fn may_pass(error: &CommandError) -> bool {
+fn is_transient(error: &CommandError) -> bool {
     error.is_broken() || matches!(error, CommandError::Connect(_) | CommandError::RetiredKey { .. })
 }

@@ -11,7 +11,7 @@ use transport::{Connection, Stream};
 use wire::{
     codec,
     identity::NodeId,
-    limits::{BATCH_BYTES_MAX, STANDING_STREAMS_MAX},
+    limits::{BATCH_BYTES_MAX, LONG_STREAMS_MAX},
     message::Response,
     participant::{ParticipantProof, ParticipantRequest, WriteBatch},
     refusal::{Refusal, RefusalCode},
@@ -33,25 +33,25 @@ const WHOLE_UPDATES_MAX: usize = 2;
 type Reply<T> = oneshot::Sender<Result<T, RequestRefusal>>;
 
 /// Counts the streams of one connection that stay open, so that they take none of its places for requests.
-pub(super) struct StandingStreams {
+pub(super) struct LongStreams {
     connection: Connection,
     count: AtomicU32,
     whole_updates: Semaphore,
 }
 
 /// Keeps a stream in the count until it is dropped.
-struct StandingStream<'s>(&'s StandingStreams);
+struct LongStream<'s>(&'s LongStreams);
 
-impl StandingStreams {
+impl LongStreams {
     pub(super) fn new(connection: Connection) -> Self {
         Self { connection, count: AtomicU32::new(0), whole_updates: Semaphore::new(WHOLE_UPDATES_MAX) }
     }
 
-    fn add(&self) -> Result<StandingStream<'_>, RequestRefusal> {
+    fn add(&self) -> Result<LongStream<'_>, RequestRefusal> {
         let count = self.count.fetch_add(1, Ordering::Relaxed) + 1;
-        let counted = StandingStream(self);
-        if count > STANDING_STREAMS_MAX {
-            return Err(RequestRefusal::TooManyStandingStreams);
+        let counted = LongStream(self);
+        if count > LONG_STREAMS_MAX {
+            return Err(RequestRefusal::TooManyLongStreams);
         }
         self.allow(count);
         Ok(counted)
@@ -63,7 +63,7 @@ impl StandingStreams {
     }
 }
 
-impl Drop for StandingStream<'_> {
+impl Drop for LongStream<'_> {
     fn drop(&mut self) {
         self.0.allow(self.0.count.fetch_sub(1, Ordering::Relaxed) - 1);
     }
@@ -73,30 +73,31 @@ pub(super) async fn serve_participant(
     stream: &mut Stream,
     request: ParticipantRequest,
     client: NodeId,
-    standing: &StandingStreams,
+    long_streams: &LongStreams,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     let response = match request {
         ParticipantRequest::Join { proof, application } => {
             let participant = verified(proof)?;
             let join = |reply| ParticipationRequest::Join { participant, application, client, reply };
-            Response::Place(confirmed(shared, join).await?)
+            Response::Place(call_and_confirm(shared, join).await?)
         }
         ParticipantRequest::Heartbeat(proof) => {
             let participant = verified(proof)?;
-            confirmed(shared, |reply| ParticipationRequest::Heartbeat { participant, reply }).await?;
+            call_and_confirm(shared, |reply| ParticipationRequest::Heartbeat { participant, reply }).await?;
             Response::Done
         }
         ParticipantRequest::Leave(proof) => {
             let participant = verified(proof)?;
-            committed(shared, |reply| ParticipationRequest::Leave { participant, reply }).await?;
+            call_and_confirm_refusal(shared, |reply| ParticipationRequest::Leave { participant, reply })
+                .await?;
             Response::Done
         }
         ParticipantRequest::AwaitLock(proof) => {
             let participant = verified(proof)?;
-            let _counted = standing.add()?;
+            let _counted = long_streams.add()?;
             tokio::select! {
-                place = committed(shared, |reply| ParticipationRequest::AwaitLock { participant, reply }) => {
+                place = call_and_confirm_refusal(shared, |reply| ParticipationRequest::AwaitLock { participant, reply }) => {
                     Response::Place(place?)
                 }
                 () = stream.writer.stopped() => return Err(ClientRequestError::Gone),
@@ -109,7 +110,7 @@ pub(super) async fn serve_participant(
                 return Err(RequestRefusal::from(ParticipationError::Signature(batch.participant)).into());
             }
             let write = |reply| ParticipationRequest::Write { signed, writes: batch.writes, reply };
-            Response::Written(committed(shared, write).await?)
+            Response::Written(call_and_confirm_refusal(shared, write).await?)
         }
     };
     finish(stream, &response).await
@@ -131,20 +132,22 @@ pub(super) async fn serve_prefix(
     stream: &mut Stream,
     request: PrefixRequest,
     by: Requester,
-    standing: &StandingStreams,
+    long_streams: &LongStreams,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     match request {
         PrefixRequest::List(prefix) => {
-            let shards = confirmed(shared, |reply| ParticipationRequest::Shards { prefix, reply }).await?;
+            let shards =
+                call_and_confirm(shared, |reply| ParticipationRequest::Shards { prefix, reply }).await?;
             return send_list(stream, shards, Response::Shards).await;
         }
-        PrefixRequest::Follow(prefix) => return follow(stream, prefix, standing, shared).await,
+        PrefixRequest::Follow(prefix) => return follow(stream, prefix, long_streams, shared).await,
         PrefixRequest::Shard(prefix) => {
-            confirmed(shared, |reply| ParticipationRequest::Shard { prefix, by, reply }).await?;
+            call_and_confirm(shared, |reply| ParticipationRequest::Shard { prefix, by, reply }).await?;
         }
         PrefixRequest::Free(prefix) => {
-            committed(shared, |reply| ParticipationRequest::Free { prefix, by, reply }).await?;
+            call_and_confirm_refusal(shared, |reply| ParticipationRequest::Free { prefix, by, reply })
+                .await?;
         }
     }
     finish(stream, &Response::Done).await
@@ -153,14 +156,14 @@ pub(super) async fn serve_prefix(
 async fn follow(
     stream: &mut Stream,
     prefix: String,
-    standing: &StandingStreams,
+    long_streams: &LongStreams,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
-    let _counted = standing.add()?;
+    let _counted = long_streams.add()?;
     let mut feed = {
-        let _turn = standing.whole_updates.acquire().await;
+        let _turn = long_streams.whole_updates.acquire().await;
         let FollowedPrefix { whole, feed } =
-            confirmed(shared, |reply| ParticipationRequest::Follow { prefix, reply }).await?;
+            call_and_confirm(shared, |reply| ParticipationRequest::Follow { prefix, reply }).await?;
         send_update(stream, &whole).await?;
         feed
     };
@@ -192,7 +195,7 @@ async fn call<T>(
 
 /// Returns the core's answer once a majority has confirmed that this leader still led after it. So any later leader
 /// begins after the client has sent its request.
-async fn confirmed<T>(
+async fn call_and_confirm<T>(
     shared: &ServerContext,
     request: impl FnOnce(Reply<T>) -> ParticipationRequest,
 ) -> Result<T, ClientRequestError> {
@@ -202,8 +205,9 @@ async fn confirmed<T>(
     Ok(answer?)
 }
 
-/// Returns an answer that a commit proves. A refusal commits nothing, so it needs a confirmation.
-async fn committed<T>(
+/// For a request whose success reports only committed entries, which stay true under any leader. A deposed leader may
+/// refuse for lack of newer entries, so a refusal needs a confirmation.
+async fn call_and_confirm_refusal<T>(
     shared: &ServerContext,
     request: impl FnOnce(Reply<T>) -> ParticipationRequest,
 ) -> Result<T, ClientRequestError> {

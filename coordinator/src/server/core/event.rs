@@ -402,7 +402,7 @@ pub enum ParticipationRequest {
 pub enum Attendance {
     /// There is no participant.
     Nobody,
-    Complete,
+    AllHeard,
     SomeSilent,
 }
 

@@ -142,9 +142,9 @@ fn describe_participation(participation: &Participation) -> String {
             format!("left        participant {} {cause}{}", participant.short(), describe_shards(shards))
         }
         Participation::Signed(signed) => {
-            let participant = signed.participant.short();
-            let writes = signed.seals.len();
-            format!("signed      batch {} of participant {participant}, writes: {writes}", signed.sequence)
+            let participant = signed.participant().short();
+            let writes = signed.seals().len();
+            format!("signed      batch {} of participant {participant}, writes: {writes}", signed.sequence())
         }
     }
 }

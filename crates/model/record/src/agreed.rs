@@ -160,30 +160,31 @@ impl AgreedValues {
     /// [`ProposalError`] if the key, the value or the version is invalid, or the store is full.
     pub fn propose(&self, proposal: Proposal, by: NodeId) -> Result<Agreed, ProposalError> {
         let Proposal { key, value, if_version } = proposal;
-        let recorded_version = self.version_of_record(&key, value.is_some())?;
-        let version = self.version(&key);
+        let current = self.get(&key);
+        let recorded_version = self.version_of_record(&key, current, value.is_some())?;
+        let version = current.map_or(0, |current| current.version);
         if let Some(expected) = if_version.filter(|expected| *expected != version) {
             return Err(ProposalError::Version { key, version, expected });
         }
         let agreed = Agreed { key, value, version: recorded_version, by };
-        self.check(&agreed)?;
+        self.check(&agreed, current)?;
         Ok(agreed)
     }
 
-    /// Applies the record at this position of the ledger.
+    /// Applies the record at this position of the ledger. Returns whether its key had a value.
     ///
     /// # Errors
     /// [`ProposalError`] if the record is invalid. The store is then unchanged.
-    pub fn apply(&mut self, agreed: &Agreed, position: u64, at_ms: u64) -> Result<(), ProposalError> {
-        self.bytes = self.check(agreed)?;
-        match agreed.clone().into_change(position, at_ms) {
-            AgreedChange::Value(value) => drop(self.values.insert(value.key.clone(), value)),
+    pub fn apply(&mut self, agreed: &Agreed, position: u64, at_ms: u64) -> Result<bool, ProposalError> {
+        self.bytes = self.check(agreed, self.get(&agreed.key))?;
+        let replaced = match agreed.clone().into_change(position, at_ms) {
+            AgreedChange::Value(value) => self.values.insert(value.key.clone(), value),
             AgreedChange::Deletion(deletion) => {
-                self.values.remove(&deletion.key);
                 self.deleted.push(deletion);
+                self.values.remove(&agreed.key)
             }
-        }
-        Ok(())
+        };
+        Ok(replaced.is_some())
     }
 
     pub fn get(&self, key: &str) -> Option<&AgreedValue> {
@@ -244,13 +245,14 @@ impl AgreedValues {
             .map(|agreed| agreed.key.as_str())
     }
 
-    fn version(&self, key: &str) -> u64 {
-        self.get(key).map_or(0, |value| value.version)
-    }
-
     /// Returns the version that the key's next record must have.
-    fn version_of_record(&self, key: &str, has_value: bool) -> Result<u64, ProposalError> {
-        match (self.get(key), has_value) {
+    fn version_of_record(
+        &self,
+        key: &str,
+        current: Option<&AgreedValue>,
+        has_value: bool,
+    ) -> Result<u64, ProposalError> {
+        match (current, has_value) {
             (Some(current), true) => Ok(current.version + 1),
             (Some(current), false) => Ok(current.version),
             (None, true) => Ok(self.deleted.version_max + 1),
@@ -258,15 +260,16 @@ impl AgreedValues {
         }
     }
 
-    /// Checks that the record is a valid next change of its key, and returns the total size after applying
-    /// it.
-    fn check(&self, Agreed { key, value, version, .. }: &Agreed) -> Result<usize, ProposalError> {
+    /// Checks that the record is a valid next change of its key, which has the value `current`. Returns the total size
+    /// after applying it.
+    fn check(&self, agreed: &Agreed, current: Option<&AgreedValue>) -> Result<usize, ProposalError> {
+        let Agreed { key, value, version, .. } = agreed;
         check_text(key, value.as_deref().unwrap_or_default())?;
-        let due = self.version_of_record(key, value.is_some())?;
+        let due = self.version_of_record(key, current, value.is_some())?;
         if *version != due {
             return Err(ProposalError::Recorded { key: key.clone(), version: *version, due });
         }
-        let others = self.bytes - self.get(key).map_or(0, |value| size_of(&value.key, &value.value));
+        let others = self.bytes - current.map_or(0, |value| size_of(&value.key, &value.value));
         let Some(value) = value else { return Ok(others) };
         let bytes = others + size_of(key, value);
         let fits = bytes <= AGREED_BYTES_MAX || key.starts_with(SETTINGS_PREFIX);
@@ -284,12 +287,15 @@ fn size_of(key: &str, value: &str) -> usize {
 /// [`ProposalError::Key`] and [`ProposalError::Value`].
 pub fn check_text(key: &str, value: &str) -> Result<(), ProposalError> {
     let is_forbidden = |character: char| character.is_control() || character.is_whitespace();
-    if key.is_empty() || key.len() > AGREED_KEY_BYTES_MAX || key.contains(is_forbidden) {
+    let has_forbidden = !key.bytes().all(|byte| byte.is_ascii_graphic()) && key.contains(is_forbidden);
+    if key.is_empty() || key.len() > AGREED_KEY_BYTES_MAX || has_forbidden {
         return Err(ProposalError::Key);
     }
     let is_control = |character: char| character.is_control() && !"\n\t".contains(character);
+    let is_plain = || value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
     // Reject a lone carriage return, which would overwrite the preceding text on a terminal.
-    if value.len() > AGREED_VALUE_BYTES_MAX || value.replace("\r\n", "\n").contains(is_control) {
+    if value.len() > AGREED_VALUE_BYTES_MAX || !is_plain() && value.replace("\r\n", "\n").contains(is_control)
+    {
         return Err(ProposalError::Value);
     }
     Ok(())

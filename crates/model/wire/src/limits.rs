@@ -95,7 +95,7 @@ pub const BATCH_BYTES_MAX: usize = 1024 * 1024;
 /// The maximum size of an encoded update of a prefix. A whole one has all values and shards.
 pub const PREFIX_UPDATE_BYTES_MAX: usize = 2 * AGREED_BYTES_MAX;
 /// The maximum number of streams on one connection that follow a prefix or await a lock.
-pub const STANDING_STREAMS_MAX: u32 = 512;
+pub const LONG_STREAMS_MAX: u32 = 512;
 /// The maximum size of a ledger entry, which may hold a job file or all ballots of one task.
 pub const LEDGER_ENTRY_BYTES_MAX: usize = 8 * 1024 * 1024;
 pub const LEDGER_HEAD_BYTES_MAX: usize = 512;

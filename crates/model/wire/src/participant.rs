@@ -1,7 +1,7 @@
 //! Defines what a participant sends and receives. A participant is a process that owns a shard, or that holds or
 //! awaits a lock. It has a key of its own for that one purpose, and lives by heartbeats.
 
-use std::fmt;
+use std::{fmt, sync::OnceLock};
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +14,8 @@ use crate::{
 
 /// The longest time between two heartbeats.
 const HEARTBEAT_MS_MAX: u64 = 1000;
+/// The size of an encoded [`WriteSeal`].
+pub const SEAL_BYTES_MAX: usize = 44;
 
 /// What a participant takes part in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -164,21 +166,59 @@ impl WriteSeal {
 /// An owner's signature for a batch of writes. The ledger has it before those of the writes that were agreed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedWrites {
-    pub participant: NodeId,
-    pub sequence: u64,
-    pub seals: Vec<WriteSeal>,
-    pub signature: Signature,
+    participant: NodeId,
+    sequence: u64,
+    seals: Vec<WriteSeal>,
+    signature: Signature,
+    #[serde(skip)]
+    is_authentic: CheckedOnce,
+}
+
+/// The result of a check, which clones keep. It is no part of a value's identity.
+#[derive(Debug, Clone, Default, Eq)]
+struct CheckedOnce(OnceLock<bool>);
+
+impl PartialEq for CheckedOnce {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 impl SignedWrites {
     #[must_use]
+    pub fn participant(&self) -> NodeId {
+        self.participant
+    }
+
+    #[must_use]
+    pub fn sequence(&self) -> u64 {
+        self.sequence
+    }
+
+    #[must_use]
+    pub fn seals(&self) -> &[WriteSeal] {
+        &self.seals
+    }
+
+    #[must_use]
+    pub fn signature(&self) -> Signature {
+        self.signature
+    }
+
+    /// A leader asks this on receiving the batch, and then for each of its two states. Only the first call costs time.
+    #[must_use]
     pub fn is_authentic(&self) -> bool {
-        self.participant.has_signed(&batch_digest(self.sequence, &self.seals), &self.signature)
+        let check =
+            || self.participant.has_signed(&batch_digest(self.sequence, &self.seals), &self.signature);
+        *self.is_authentic.0.get_or_init(check)
     }
 }
 
 fn batch_digest(sequence: u64, seals: &[WriteSeal]) -> Digest {
-    Digest::of(Domain::WriteBatch, &codec::encode(&(sequence, seals)))
+    Digest::of(
+        Domain::WriteBatch,
+        &codec::encode_with_capacity(&(sequence, seals), 16 + SEAL_BYTES_MAX * seals.len()),
+    )
 }
 
 fn seals_of(writes: &[OwnedWrite]) -> Vec<WriteSeal> {
@@ -209,7 +249,13 @@ impl WriteBatch {
     #[must_use]
     pub fn signed_writes(&self) -> SignedWrites {
         let Self { participant, sequence, signature, .. } = *self;
-        SignedWrites { participant, sequence, seals: seals_of(&self.writes), signature }
+        SignedWrites {
+            participant,
+            sequence,
+            seals: seals_of(&self.writes),
+            signature,
+            is_authentic: CheckedOnce::default(),
+        }
     }
 }
 

@@ -2,7 +2,10 @@
 //!
 //! A key belongs to the shard whose range has the key's [hash](key_hash). Each participant of a prefix owns one shard.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
@@ -177,5 +180,77 @@ impl PrefixUpdate {
         let texts = self.values.iter().map(|(key, value)| key.len() + value.as_deref().map_or(0, str::len));
         let items = 1 + self.values.len() + self.shards.len() + self.departed.len();
         texts.sum::<usize>() + ITEM_BYTES * items
+    }
+
+    /// Brings a whole state up to date with a later update.
+    pub fn apply(&mut self, update: &Self) {
+        self.ledger_size = update.ledger_size;
+        for (key, value) in &update.values {
+            match value {
+                Some(_) => self.values.insert(Arc::clone(key), value.clone()),
+                None => self.values.remove(key),
+            };
+        }
+        if !update.has_only_values() {
+            let replaced: BTreeSet<NodeId> = update.shards.iter().map(|shard| shard.owner_key).collect();
+            self.shards.retain(|shard| {
+                !replaced.contains(&shard.owner_key) && !update.departed.contains(&shard.owner_key)
+            });
+            self.shards.extend(update.shards.iter().cloned());
+        }
+    }
+
+    /// Returns the update that leads from this whole state to another.
+    #[must_use]
+    pub fn differences_to(&self, new: &Self) -> Self {
+        let changed = new.values.iter().filter(|(key, value)| self.values.get(*key) != Some(value));
+        let changed = changed.map(|(key, value)| (Arc::clone(key), value.clone()));
+        let deleted = self.values.keys().filter(|key| !new.values.contains_key(*key));
+        let mut old_shards: BTreeMap<NodeId, &NamedShard> =
+            self.shards.iter().map(|shard| (shard.owner_key, shard)).collect();
+        let shards = new.shards.iter().filter(|shard| old_shards.remove(&shard.owner_key) != Some(shard));
+        let shards = shards.cloned().collect();
+        Self {
+            kind: UpdateKind::Resumed,
+            ledger_size: new.ledger_size,
+            values: changed.chain(deleted.map(|key| (Arc::clone(key), None))).collect(),
+            shards,
+            departed: old_shards.into_keys().collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn whole(ledger_size: u64, values: &[(&str, &str)], owners: &[(u8, u64)]) -> PrefixUpdate {
+        let shard = |(owner, epoch): &(u8, u64)| NamedShard {
+            range: HashRange::ALL,
+            owner: owner.to_string(),
+            owner_key: NodeId([*owner; 32]),
+            backup_key: None,
+            epoch: *epoch,
+        };
+        PrefixUpdate {
+            values: values.iter().map(|(key, value)| ((*key).into(), Some((*value).into()))).collect(),
+            shards: owners.iter().map(shard).collect(),
+            ..PrefixUpdate::new(UpdateKind::Whole, ledger_size)
+        }
+    }
+
+    #[test]
+    fn the_differences_lead_to_the_new_state_and_omit_what_has_not_changed() {
+        let mut old =
+            whole(5, &[("same", "1"), ("changed", "1"), ("deleted", "1")], &[(1, 1), (2, 2), (3, 3)]);
+        let new = whole(9, &[("same", "1"), ("changed", "2"), ("added", "")], &[(1, 1), (2, 7), (4, 8)]);
+        let update = old.differences_to(&new);
+        assert_eq!(
+            update.values.keys().map(AsRef::as_ref).collect::<Vec<&str>>(),
+            ["added", "changed", "deleted"]
+        );
+        assert_eq!(update.shards, new.shards[1..]);
+        old.apply(&update);
+        assert_eq!(old, new);
     }
 }

@@ -4,6 +4,7 @@
 use std::{
     borrow::Cow,
     io::{self, BufRead as _, IsTerminal as _, Read as _},
+    os::fd::AsFd as _,
     path::PathBuf,
 };
 
@@ -64,10 +65,12 @@ pub fn read(given: &str) -> Result<String, SecretError> {
     }
 }
 
-/// Reads only one line, so that a user who pastes a token need not close the input.
+/// Reads only one line, so that a user who pastes a token need not close the input. It reads no byte beyond that line,
+/// because the command of `coordinator lock` gets the rest.
 fn read_line() -> Result<Vec<u8>, ReadError> {
     let mut bytes = Vec::new();
-    let input = io::stdin().lock();
+    let input =
+        io::BufReader::with_capacity(1, std::fs::File::from(io::stdin().as_fd().try_clone_to_owned()?));
     if io::stdin().is_terminal() {
         crate::eprintln!("paste the token, and press Enter:");
     }

@@ -122,7 +122,7 @@ impl Core {
 
     /// Refuses the first entry about participants while a coordinator follows that would stop at it.
     fn check_followers_read_participants(&self) -> Result<(), RequestRefusal> {
-        let is_safe = !self.state().participants().is_empty() || self.followers.may_all_read_participants();
+        let is_safe = !self.state().participants().is_empty() || self.followers.none_rejects_participants();
         if is_safe { Ok(()) } else { Err(RequestRefusal::FollowerKnowsNoParticipants) }
     }
 }

@@ -123,7 +123,7 @@ impl Core {
         if self.state().participants().all().len() == 0 {
             Attendance::Nobody
         } else if self.participants.heartbeats.overdue(self.clock.now_ms()).is_empty() {
-            Attendance::Complete
+            Attendance::AllHeard
         } else {
             Attendance::SomeSilent
         }

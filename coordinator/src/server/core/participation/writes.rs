@@ -25,42 +25,45 @@ impl Core {
         signed: SignedWrites,
         writes: Vec<OwnedWrite>,
     ) -> Result<WriteReceipt, RequestRefusal> {
-        let writer = signed.participant;
+        let writer = signed.participant();
         let participant = self.state().participants().get(writer)?;
         let Subject::Prefix(prefix) = participant.application.subject.clone() else {
             return Err(RequestRefusal::NoShard);
         };
-        if let Some(last) = participant.last_batch.as_ref().filter(|last| last.signature == signed.signature)
+        if let Some(last) =
+            participant.last_batch.as_ref().filter(|last| last.signature == signed.signature())
         {
             return Ok(self.repeated_receipt(writer, last, writes));
         }
-        self.state().participants().check_sequence(writer, signed.sequence)?;
+        self.state().participants().check_sequence(writer, signed.sequence())?;
 
         // Even a batch without a valid write uses its number, so that a late copy of it cannot succeed.
         self.record(Participation::Signed(signed).into());
-        let mut update = PrefixUpdate::new(UpdateKind::Next, 0);
+        let mut changes = Vec::with_capacity(writes.len());
         let mut refused = Vec::new();
-        let mut agreed_count = 0;
         for (index, write) in (0..).zip(writes) {
             match self.check_write(writer, write) {
                 Ok(agreed) => {
-                    update.values.insert(agreed.key.as_str().into(), agreed.value.as_deref().map(Into::into));
+                    changes.push((agreed.key.as_str().into(), agreed.value.as_deref().map(Into::into)));
                     self.record(Record::Agreed(agreed));
-                    agreed_count += 1;
                 }
                 Err(code) => refused.push(RefusedWrite { index, code }),
             }
         }
         let ledger_size = self.state().size();
-        self.participants.rates.entry(writer).or_default().add(agreed_count, self.clock.now_ms());
-        self.feed(prefix, FeedStep::Update(PrefixUpdate { ledger_size, ..update }));
+        self.participants.rates.entry(writer).or_default().add(changes.len() as u64, self.clock.now_ms());
+        let mut update = PrefixUpdate::new(UpdateKind::Next, ledger_size);
+        update.values.extend(changes);
+        self.feed(prefix, FeedStep::Update(update));
         self.driver.when_durable(DeferredAction::Agreed);
         Ok(WriteReceipt { ledger_size, refused })
     }
 
     fn check_write(&self, writer: NodeId, write: OwnedWrite) -> Result<Agreed, WriteFault> {
         let OwnedWrite { key, value, epoch } = write;
-        self.state().participants().owned_hash(writer, &key, epoch).ok_or(WriteFault::NotOwner)?;
+        if !self.state().participants().may_write(writer, &key, epoch) {
+            return Err(WriteFault::NotOwner);
+        }
         self.state().agreed().propose(Proposal { key, value, if_version: None }, writer).map_err(|error| {
             match error {
                 ProposalError::NoValue { .. } => WriteFault::NoValue,

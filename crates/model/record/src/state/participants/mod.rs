@@ -15,7 +15,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use wire::{
     identity::NodeId,
-    participant::{SignedWrites, Subject, WriteSeal},
+    participant::{SignedWrites, Subject},
     shards::{Shard, key_hash},
 };
 
@@ -108,17 +108,17 @@ impl Participants {
         }
     }
 
-    /// Returns the key's hash if the writer has owned the key ever since `epoch` began.
-    pub fn owned_hash(&self, writer: NodeId, key: &str, epoch: u64) -> Option<u32> {
-        let participant = self.by_key.get(&writer)?;
-        let Subject::Prefix(prefix) = &participant.application.subject else { return None };
-        key_hash(prefix, key).filter(|hash| participant.has_owned_since(epoch, *hash))
+    /// Returns whether the writer has owned the key ever since `epoch` began.
+    pub fn may_write(&self, writer: NodeId, key: &str, epoch: u64) -> bool {
+        let Some(participant) = self.by_key.get(&writer) else { return false };
+        let Subject::Prefix(prefix) = &participant.application.subject else { return false };
+        key_hash(prefix, key).is_some_and(|hash| participant.has_owned_since(epoch, hash))
     }
 
     /// Ends the open batch unless the next record may be one of its writes.
     pub(super) fn close_batch_before(&mut self, record: &Record) {
         self.open_batch
-            .take_if(|open| !matches!(record, Record::Agreed(agreed) if agreed.by == open.participant));
+            .take_if(|open| !matches!(record, Record::Agreed(agreed) if agreed.by == open.participant()));
     }
 
     /// Applies a change of a value. Under a sharded prefix, it must be a write that the key's owner has signed.
@@ -130,42 +130,27 @@ impl Participants {
         at_ms: u64,
     ) -> Result<(), RuleViolation> {
         let Agreed { key, value, by: writer, .. } = agreed;
-        let Some(prefix) = self.prefix_of(key).map(str::to_owned) else {
-            return Ok(values.apply(agreed, position, at_ms)?);
+        let last_before =
+            self.prefixes.range_mut::<str, _>((Bound::Unbounded, Bound::Included(key.as_str()))).next_back();
+        let under_prefix =
+            last_before.and_then(|(prefix, sharded)| Some((prefix, sharded, key_hash(prefix, key)?)));
+        let Some((prefix, sharded, hash)) = under_prefix else {
+            return Ok(values.apply(agreed, position, at_ms).map(drop)?);
         };
-        let (index, epoch) =
-            self.find_seal(agreed).ok_or_else(|| ParticipationError::Unsigned(key.clone()))?;
-        let Some(hash) = self.owned_hash(*writer, key, epoch) else {
-            return Err(ParticipationError::NotOwner { writer: *writer, key: key.clone(), epoch }.into());
+        let (Some(open), Some(participant)) = (&self.open_batch, self.by_key.get_mut(writer)) else {
+            return Err(ParticipationError::Unsigned(key.clone()).into());
         };
-        let had_value = values.get(key).is_some();
-        values.apply(agreed, position, at_ms)?;
+        let index = participant.check_write(open.seals(), agreed, prefix, hash)?;
+        let had_value = values.apply(agreed, position, at_ms)?;
 
-        if let Some(sharded) = self.prefixes.get_mut(&prefix) {
-            sharded.ledger_size = position + 1;
-            match (had_value, value) {
-                (false, Some(_)) => sharded.add_key(hash),
-                (true, None) => sharded.remove_key(hash),
-                _ => {}
-            }
-        }
-        if let Some(batch) = self.by_key.get_mut(writer).and_then(|writer| writer.last_batch.as_mut()) {
-            batch.add_write(index, position);
+        participant.add_write(index, position);
+        sharded.ledger_size = position + 1;
+        match (had_value, value) {
+            (false, Some(_)) => sharded.add_key(hash),
+            (true, None) => sharded.remove_key(hash),
+            _ => {}
         }
         Ok(())
-    }
-
-    /// Returns the index and the epoch of a write among the unused seals of the open batch.
-    fn find_seal(&self, agreed: &Agreed) -> Option<(usize, u64)> {
-        let open = self.open_batch.as_ref()?;
-        let first_unused = self.by_key.get(&open.participant)?.last_batch.as_ref()?.end();
-        let digest = WriteSeal::digest_of(&agreed.key, agreed.value.as_deref());
-        let unused = open.seals.iter().enumerate().skip(first_unused);
-        let mut matching =
-            unused.filter(|(_, seal)| seal.digest == digest).map(|(index, seal)| (index, seal.epoch));
-        // A batch may have the same change twice, first with an epoch that has ended.
-        let first = matching.clone().next();
-        matching.find(|(_, epoch)| self.owned_hash(agreed.by, &agreed.key, *epoch).is_some()).or(first)
     }
 
     pub(super) fn apply(
@@ -214,23 +199,23 @@ impl Participants {
         if self.by_key.contains_key(key) {
             return Err(ParticipationError::JoinedAgain(*key));
         }
-        self.seat(&application.subject, Movement::Arrival(*key), shards, position)?;
+        self.apply_movement(&application.subject, Movement::Arrival(*key), shards, position)?;
         self.by_key.insert(*key, Participant::new(application.clone(), *client, position));
-        self.tell_owners(shards);
+        self.update_tenures(shards);
         Ok(())
     }
 
     fn leave(&mut self, left: &Left, position: u64) -> Result<(), ParticipationError> {
         let Left { participant: key, shards, .. } = left;
         let subject = self.get(*key)?.application.subject.clone();
-        self.seat(&subject, Movement::Departure(*key), shards, position)?;
+        self.apply_movement(&subject, Movement::Departure(*key), shards, position)?;
         self.by_key.remove(key);
-        self.tell_owners(shards);
+        self.update_tenures(shards);
         Ok(())
     }
 
     /// Changes the shards of a prefix, or the queue of a lock.
-    fn seat(
+    fn apply_movement(
         &mut self,
         subject: &Subject,
         movement: Movement,
@@ -257,7 +242,7 @@ impl Participants {
         }
     }
 
-    fn tell_owners(&mut self, shards: &[Shard]) {
+    fn update_tenures(&mut self, shards: &[Shard]) {
         for shard in shards {
             if let Some(owner) = self.by_key.get_mut(&shard.owner) {
                 owner.set_shard(shard);
@@ -266,12 +251,12 @@ impl Participants {
     }
 
     fn open(&mut self, signed: &SignedWrites, position: u64) -> Result<(), ParticipationError> {
-        self.check_sequence(signed.participant, signed.sequence)?;
+        self.check_sequence(signed.participant(), signed.sequence())?;
         if !signed.is_authentic() {
-            return Err(ParticipationError::Signature(signed.participant));
+            return Err(ParticipationError::Signature(signed.participant()));
         }
-        if let Some(writer) = self.by_key.get_mut(&signed.participant) {
-            writer.last_batch = Some(LastBatch::new(signed.sequence, signed.signature, position));
+        if let Some(writer) = self.by_key.get_mut(&signed.participant()) {
+            writer.last_batch = Some(LastBatch::new(signed.sequence(), signed.signature(), position));
             if let Subject::Prefix(prefix) = &writer.application.subject
                 && let Some(sharded) = self.prefixes.get_mut(prefix)
             {

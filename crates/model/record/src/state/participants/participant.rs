@@ -6,9 +6,11 @@ use serde::{Deserialize, Serialize};
 use wire::{
     identity::{NodeId, Signature},
     limits::EPOCHS_HELD_MAX,
-    participant::Application,
+    participant::{Application, Subject, WriteSeal},
     shards::{HashRange, Shard},
 };
+
+use crate::{agreed::Agreed, participation::ParticipationError};
 
 /// A participant that has joined and not left.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +41,44 @@ impl Participant {
     /// Returns whether it has owned this hash ever since one of its epochs began.
     pub(super) fn has_owned_since(&self, epoch: u64, hash: u32) -> bool {
         self.tenures.iter().rev().any(|tenure| tenure.epoch == epoch && tenure.range.contains(hash))
+    }
+
+    /// Finds a write among the unused seals of its last batch, and checks the seal's epoch. Returns the seal's index. The
+    /// write's key has this prefix and hash.
+    pub(super) fn check_write(
+        &self,
+        seals: &[WriteSeal],
+        write: &Agreed,
+        prefix: &str,
+        hash: u32,
+    ) -> Result<usize, ParticipationError> {
+        let Agreed { key, value, by: writer, .. } = write;
+        let is_own_prefix = matches!(&self.application.subject, Subject::Prefix(own) if own == prefix);
+        let digest = WriteSeal::digest_of(key, value.as_deref());
+        let first_unused = self.last_batch.as_ref().map_or(0, |batch| batch.end);
+        let mut ended_epoch = None;
+        // A batch may have the same change twice, first with an epoch that has ended.
+        for (index, seal) in
+            seals.iter().enumerate().skip(first_unused).filter(|(_, seal)| seal.digest == digest)
+        {
+            if is_own_prefix && self.has_owned_since(seal.epoch, hash) {
+                return Ok(index);
+            }
+            ended_epoch = Some(seal.epoch);
+        }
+        Err(match ended_epoch {
+            Some(epoch) => ParticipationError::NotOwner { writer: *writer, key: key.clone(), epoch },
+            None => ParticipationError::Unsigned(key.clone()),
+        })
+    }
+
+    /// Notes that the entry at `position` is the write with this index in its last batch.
+    pub(super) fn add_write(&mut self, index: usize, position: u64) {
+        if let Some(batch) = &mut self.last_batch {
+            batch.skipped.extend(batch.end..index);
+            batch.end = index + 1;
+            batch.ledger_size = position + 1;
+        }
     }
 
     /// Follows a change of its shard.
@@ -76,16 +116,5 @@ impl LastBatch {
     /// Returns whether the ledger has the write with this index.
     pub fn is_agreed(&self, index: usize) -> bool {
         index < self.end && self.skipped.binary_search(&index).is_err()
-    }
-
-    /// Returns the lowest index that the next write may have.
-    pub(super) fn end(&self) -> usize {
-        self.end
-    }
-
-    pub(super) fn add_write(&mut self, index: usize, position: u64) {
-        self.skipped.extend(self.end..index);
-        self.end = index + 1;
-        self.ledger_size = position + 1;
     }
 }
