@@ -229,7 +229,7 @@ fn sieve_line(number: u32, lists_factors: bool, has_short_stride: bool, local: u
     store_steps();
 }
 
-// Returns whether the primes that the workgroup has read are those that the host has meant.
+// Returns whether the primes that the workgroup has read are those that the host has sent.
 fn close_line(number: u32) -> bool {
     // A list may lack a factor.
     if atomicLoad(&node_counts[number]) > lines[number].nodes {

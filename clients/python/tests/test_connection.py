@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import pickle
 import tempfile
 import threading
 import unittest
@@ -12,6 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 from quorate import AsyncCluster, Cluster, Result
+from quorate._waiting import complete
 
 
 class Connection(unittest.TestCase):
@@ -48,6 +50,12 @@ class Connection(unittest.TestCase):
         self.assertEqual(list(folder.iterdir()), [])
         other = asyncio.run(AsyncCluster(address, "key").submit("pi-digits"))
         self.assertRaises(ConnectionResetError, asyncio.run, other.file("value.txt"))
+
+    def test_a_job_that_an_earlier_release_has_pickled_reaches_its_gateway(self) -> None:
+        job = Cluster(self.serve()[0], "key").submit("pi-digits")
+        # Its connection had no attributes.
+        vars(job.gateway._connection).clear()
+        self.assertEqual(complete(pickle.loads(pickle.dumps(job.gateway)).status("0")), {"job": "0"})
 
     def test_a_proxy_hears_nothing_of_a_gateway_on_this_machine(self) -> None:
         (proxy, proxied), (address, heard) = self.serve(), self.serve()

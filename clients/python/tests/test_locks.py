@@ -5,6 +5,7 @@ import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 from test_participants import LONG_S, PATIENCE_S, WithCoordinator, suspended, until
 
@@ -58,7 +59,9 @@ class Locks(WithCoordinator):
             with self.assertRaisesRegex(LockLostError, "`door` is lost"), other.lock("door", ttl=4) as lost:
                 all_inside.wait()
                 self.enterContext(suspended(gateway))
-                time.sleep(PATIENCE_S)
+                with suppress(Exception):
+                    time.sleep(PATIENCE_S)
+                self.fail("an ordinary handler has swallowed the interruption")
             for block in blocks:
                 self.assertIsInstance(block.exception(), LockLostError)
         with self.client.lock("door") as lock:

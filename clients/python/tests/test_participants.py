@@ -1,14 +1,21 @@
 """Participants of both clients on a real coordinator: shards, fast writes, refusals, and the end of an owner."""
 
 import asyncio
+import itertools
 import os
+import select
 import signal
+import socket
 import subprocess
 import sys
+import threading
 import time
 import unittest
 import warnings
-from contextlib import ExitStack, contextmanager
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager, suppress
+from socketserver import ThreadingTCPServer
+from urllib.parse import urlsplit
 
 import cluster
 
@@ -39,6 +46,44 @@ def suspended(process_id):
         yield
     finally:
         os.kill(process_id, signal.SIGCONT)
+
+
+class Relay(ThreadingTCPServer):
+    """Stands for a reverse proxy in front of a gateway."""
+
+    daemon_threads = True
+
+    def __init__(self, page):
+        super().__init__(("127.0.0.1", 0), None)
+        self._gateway = urlsplit(page)
+        self.address = f"127.0.0.1:{self.server_address[1]}/#{self._gateway.fragment}"
+        self._period = 0
+        self._refusals = 0
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    def hang_and_refuse(self, times):
+        """The open connections pass nothing more, and the next ones get the status 502."""
+        self._period += 1
+        self._refusals = times
+
+    def finish_request(self, client, _address):
+        period = self._period
+        if self._refusals > 0:
+            self._refusals -= 1
+            client.recv(1 << 16)
+            client.sendall(b"HTTP/1.1 502 Bad Gateway\r\n\r\n<html>")
+            return
+        with socket.create_connection((self._gateway.hostname, self._gateway.port)) as gateway, suppress(OSError):
+            while True:
+                source = select.select([client, gateway], [], [])[0][0]
+                if not (piece := source.recv(1 << 16)):
+                    return
+                if period == self._period:
+                    (gateway if source is client else client).sendall(piece)
 
 
 class WithCoordinator(unittest.TestCase):
@@ -153,6 +198,7 @@ class Participants(WithCoordinator):
         self.assertTrue(ada.wait_for(lambda: ada.has_ended and ada.state == {LOW_KEY: "water"}, PATIENCE_S))
         self.assertIn(LOW_KEY, ada.next_change().lost)
         self.assertRaises(QuorateError, ada.next_change)
+        self.assertRaises(NotOwnerError, bea.put, LOW_KEY, "sand", epoch=ada.epoch)
         self.assertRaises(NotOwnerError, ada.put, LOW_KEY, "sand")
         until(lambda: cai.owns(HIGH_KEY))
 
@@ -175,6 +221,51 @@ class Participants(WithCoordinator):
         script = f"import quorate, sys; quorate.Cluster(sys.argv[1]).join('world/', ttl={LONG_S}).put('{LOW_KEY}', 'grass', wait=False)"
         subprocess.run([sys.executable, "-c", script, self.real.page], check=True)
         self.assertEqual([(shard["owner"], shard["keys"]) for shard in self.client.shards()], [(None, 1)])
+
+    def test_interrupts_inside_put_confuse_no_later_write(self):
+        ada = self.join("ada")
+
+        def interrupt(*_):
+            raise KeyboardInterrupt
+
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, interrupt))
+        for number in range(300):
+            with suppress(KeyboardInterrupt):
+                signal.setitimer(signal.ITIMER_REAL, (50 + number) / 1e6)
+                # The collector's callbacks may swallow an interrupt.
+                for _ in range(1000):
+                    ada.put(LOW_KEY, "grass", wait=False)
+                signal.setitimer(signal.ITIMER_REAL, 0)
+        with self.assertRaisesRegex(QuorateError, "has no value"):
+            ada.delete(HIGH_KEY)
+        ada.put(HIGH_KEY, "water")
+        self.assertEqual((self.client.get(HIGH_KEY).value, ada.flush()), ("water", []))
+
+    def test_a_participant_leaves_although_another_thread_writes_on(self):
+        ada = self.join("ada")
+
+        def write():
+            for count in itertools.count():
+                try:
+                    ada.put(LOW_KEY, str(count + 1), wait=False)
+                except NotOwnerError:
+                    return count
+
+        with ThreadPoolExecutor(1) as pool:
+            written = pool.submit(write)
+            until(lambda: LOW_KEY in ada.state)
+            ada.leave()
+        self.assertEqual(self.client.get(LOW_KEY).value, str(written.result()))
+
+    def test_a_participant_outlives_hung_connections_and_a_proxy_without_its_gateway(self):
+        relay = self.enterContext(Relay(self.real.page))
+        ada = self.join("ada", Cluster(relay.address), ttl=6)
+        relay.hang_and_refuse(times=3)
+        bea = self.join("bea")
+        bea.put(HIGH_KEY, "water")
+        self.assertTrue(ada.wait_for(lambda: HIGH_KEY in ada.state and ada.owns(LOW_KEY) and not ada.owns(HIGH_KEY), PATIENCE_S))
+        ada.put(LOW_KEY, "grass")
+        self.assertFalse(ada.has_ended)
 
     def test_more_participants_than_a_gateway_has_streams_of_values(self):
         with ExitStack() as stack:

@@ -51,7 +51,7 @@ def is_asked_to_leave():
 with Cluster(address).join("world/", name=name, ttl=float(ttl), rejoin=True) as me:
     print("joined", flush=True)
     while not Path("stop").exists() and not is_asked_to_leave():
-        if (epoch := me.epoch) is not None:
+        if epoch := me.epoch:
             if epoch not in epochs:
                 for earlier in epochs:
                     count_up(me, earlier, wait=False)

@@ -295,8 +295,8 @@ class Cluster:
     def lock(self, key: str, *, name: str | None = None, ttl: float | None = None, timeout: float | None = None, interrupt: bool = True) -> Lock:
         """A lock for a `with` block. Those that wait for it get it in the order in which they asked.
 
-        The lock passes on `ttl` seconds after its holder's last heartbeat, by default 10. Before that, `LockLostError` is raised inside
-        the block, or with `interrupt=False` only at its end. If the lock is not free within `timeout` seconds, there is a `TimeoutError`.
+        The lock passes on `ttl` seconds after its holder's last heartbeat, by default 10. Before that, the block is interrupted, unless
+        `interrupt` is false, and ends with `LockLostError`. If the lock is not free within `timeout` seconds, there is a `TimeoutError`.
         """
         return Lock(self._gateway, key, name=name, ttl=ttl, timeout=timeout, interrupt=interrupt)
 

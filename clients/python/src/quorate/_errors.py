@@ -28,9 +28,6 @@ class NotOwnerError(QuorateError):
 class LockLostError(QuorateError):
     """No leader has confirmed a lock in time, so another holder may get it."""
 
-    def __init__(self, reason: str = "the lock is lost, because no leader has confirmed it in time", status: int = 0, code: str = "other") -> None:
-        super().__init__(reason, status, code)
-
 
 class CallError(QuorateError):
     """The workers agree that a function raised an exception, or that its run was stopped."""

@@ -121,6 +121,18 @@ class Snapshot:
     at_ms: int | None = field(default=None, compare=False)
 
 
+def refusal_in(content: bytes, status: int, phrase: str) -> QuorateError:
+    """The error that an answer with this body and status line stands for."""
+    try:
+        refusal = json.loads(content)
+        reason = refusal["error"]
+        code = refusal.get("code") or _history.refusal_code(str(reason))
+    except (ValueError, KeyError, TypeError):
+        reason = f"{status} {phrase}"
+        code = "other"
+    return QuorateError(reason, status, code)
+
+
 class _Exchange:
     """A request whose refusal is a `QuorateError`.
 
@@ -137,15 +149,7 @@ class _Exchange:
         async with AsyncExitStack() as stack:
             answer = await stack.enter_async_context(self._opening)
             if answer.status >= 300:
-                content = b"".join([piece async for piece in answer.body])
-                try:
-                    refusal = json.loads(content)
-                    reason = refusal["error"]
-                    code = refusal.get("code") or _history.refusal_code(str(reason))
-                except (ValueError, KeyError, TypeError):
-                    reason = f"{answer.status} {answer.reason}"
-                    code = "other"
-                raise QuorateError(reason, answer.status, code)
+                raise refusal_in(b"".join([piece async for piece in answer.body]), answer.status, answer.reason)
             self._stack = stack.pop_all()
         self.length_bytes = answer.length_bytes
         return answer.body
@@ -173,16 +177,25 @@ class Gateway:
         gateway._connection = connection
         return gateway
 
+    @property
+    def address(self) -> str:
+        """Without the key."""
+        return self._address
+
+    def headers(self) -> dict[str, str]:
+        """Those of every request."""
+        headers = {"Authorization": f"Bearer {self._key}", "Content-Type": "application/json", "Quorate-User": self._user}
+        # Without this header, a gateway that finds no leader answers from a survivor's state.
+        headers["Quorate-Current"] = "required"
+        return headers
+
     def open(
         self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None, method: str | None = None
     ) -> _Exchange:
         """Gives the body of the answer. A body is sent as JSON unless it is bytes. The default method is POST with a body, else GET."""
         if self.local is not None:
             self.local.check()
-        headers = {"Authorization": f"Bearer {self._key}", "Content-Type": "application/json", "Quorate-User": self._user}
-        # Without this header, a gateway that finds no leader answers from a survivor's state.
-        headers["Quorate-Current"] = "required"
-        headers.update(more_headers or {})
+        headers = {**self.headers(), **(more_headers or {})}
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         return _Exchange(self._connection.open(Request(self._address + path, data, headers, method=method)))
 
@@ -192,6 +205,12 @@ class Gateway:
         """A whole answer."""
         async with self.open(path, body, more_headers, method) as pieces:
             return b"".join([piece async for piece in pieces])
+
+    async def pieces(self, path: str) -> AsyncGenerator[bytes, None]:
+        """An answer as it arrives."""
+        async with self.open(path) as pieces:
+            async for piece in pieces:
+                yield piece
 
     async def list(self, what: str) -> list[dict[str, Any]]:
         return list(json.loads(await self.read(f"/api/v1/{what}")))
@@ -229,12 +248,11 @@ class Gateway:
 
     def events(self, job: str) -> AsyncGenerator[dict[str, Any], None]:
         """A job's progress as it changes, until it is over or the connection ends."""
-        return self.events_at(f"{path_of(job)}/events")
+        return self._events(f"{path_of(job)}/events")
 
-    async def events_at(
+    async def _events(
         self, path: str, on_open: Callable[[], None] = lambda: None, last_id: int | None = None
     ) -> AsyncGenerator[dict[str, Any], None]:
-        """The server-sent events of one connection."""
         headers = {"Accept": "text/event-stream"}
         if last_id is not None:
             headers["Last-Event-ID"] = str(last_id)
@@ -367,7 +385,7 @@ class Gateway:
                     await self._check_history(prefix, seen)
                 elif start is None:
                     seen = await self._last_entry()
-                events = self.events_at(f"/api/v1/values?{query}", on_open, seen.position if seen else None)
+                events = self._events(f"/api/v1/values?{query}", on_open, seen.position if seen else None)
                 async for event in events:
                     if "error" in event:
                         raise QuorateError(event["error"], code=event.get("code", "other"))

@@ -43,6 +43,9 @@ def _direct_opener() -> OpenerDirector:
 
 
 class BlockingConnection:
+    #: A connection that an earlier release has pickled has no attribute of its own.
+    _silence_s = SILENCE_S
+
     def __init__(self, silence_s: float = SILENCE_S) -> None:
         self._silence_s = silence_s
 
@@ -56,13 +59,13 @@ class BlockingConnection:
         except HTTPError as error:
             answer = error
         with answer:
-            yield Answer(answer.status, answer.reason, pieces_of(answer), getattr(answer, "length", None))
+            yield Answer(answer.status, answer.reason, _pieces(answer), getattr(answer, "length", None))
 
     async def pause(self, seconds: float) -> None:
         time.sleep(seconds)
 
 
-async def pieces_of(answer: Any) -> AsyncIterator[bytes]:
+async def _pieces(answer: Any) -> AsyncIterator[bytes]:
     try:
         while piece := answer.read1(PIECE_BYTES):
             yield piece

@@ -13,9 +13,9 @@ use crate::{
     scan_source::{Captured, ReducerSite, ScanSource},
 };
 
-/// No budget at the default `work` covers a reducer of so many points.
+/// No budget at the default `work` covers a reducer with at least this many points.
 const CERTAIN_POINTS_MIN: u128 = 1 << 27;
-/// The first side of a search without an end has so many values after its first.
+/// The number of values that follow the first one in the first side of an open search.
 pub const OPEN_SIDE_SPAN: u64 = u64::MAX;
 /// The assumed number of values of a range that cannot be folded, and of the turns of an inner loop.
 const UNKNOWN_VALUES: u64 = 32;

@@ -10,20 +10,25 @@ from contextlib import suppress
 from types import FrameType
 from typing import Protocol
 
-from .._errors import LockLostError
+
+class LockInterrupt(BaseException):
+    """Stops the block of a lock that is lost. As with `KeyboardInterrupt`, `except Exception` does not catch it.
+
+    Each block has a subclass of its own, and turns only that into a `LockLostError`.
+    """
 
 
 class Interruption(Protocol):
     """Is made where the block begins. `fire` and `disarm` are never called at once."""
 
-    def fire(self, error: LockLostError) -> None: ...
+    def fire(self, interrupt: type[LockInterrupt]) -> None: ...
 
     def disarm(self) -> None: ...
 
 
 def of_this_thread() -> Interruption:
     takes_signals = threading.current_thread() is threading.main_thread() and hasattr(signal, "SIGURG")
-    return _BySignal() if takes_signals else _BetweenSteps()
+    return _BySignal() if takes_signals else _ByAsyncException()
 
 
 class _BySignal:
@@ -31,39 +36,39 @@ class _BySignal:
 
     def __init__(self) -> None:
         self._thread = threading.get_ident()
-        self._error: LockLostError | None = None
+        self._interrupt: type[LockInterrupt] | None = None
         self._previous = signal.signal(signal.SIGURG, self._handle)
 
     def _handle(self, number: int, frame: FrameType | None) -> None:
-        error = self._error
-        self._error = None
+        interrupt = self._interrupt
+        self._interrupt = None
         # The block may stand inside that of another lock.
         if callable(self._previous):
             self._previous(number, frame)
-        if error is not None:
-            raise error
+        if interrupt is not None:
+            raise interrupt
 
-    def fire(self, error: LockLostError) -> None:
-        self._error = error
+    def fire(self, interrupt: type[LockInterrupt]) -> None:
+        self._interrupt = interrupt
         signal.pthread_kill(self._thread, signal.SIGURG)
 
     def disarm(self) -> None:
-        self._error = None
+        self._interrupt = None
         # Locks that are not released in the reverse order stay in the chain of handlers, and do nothing there.
         if threading.get_ident() == self._thread and signal.getsignal(signal.SIGURG) == self._handle:
             signal.signal(signal.SIGURG, signal.SIG_DFL if self._previous is None else self._previous)
 
 
-class _BetweenSteps:
+class _ByAsyncException:
     """Another thread gets the exception once it runs Python code again."""
 
     def __init__(self) -> None:
         self._thread = ctypes.c_ulong(threading.get_ident())
         self._has_fired = False
 
-    def fire(self, _error: LockLostError) -> None:
+    def fire(self, interrupt: type[LockInterrupt]) -> None:
         self._has_fired = True
-        ctypes.pythonapi.PyThreadState_SetAsyncExc(self._thread, ctypes.py_object(LockLostError))
+        ctypes.pythonapi.PyThreadState_SetAsyncExc(self._thread, ctypes.py_object(interrupt))
 
     def disarm(self) -> None:
         if self._has_fired:
@@ -80,7 +85,7 @@ class ByCancellation:
         #: Whether this was the only reason to cancel the task.
         self.was_only_cause = False
 
-    def fire(self, _error: LockLostError) -> None:
+    def fire(self, _interrupt: type[LockInterrupt]) -> None:
         # The loop may be closed.
         with suppress(RuntimeError):
             self._loop.call_soon_threadsafe(self._cancel)
@@ -89,6 +94,9 @@ class ByCancellation:
         self._has_cancelled = self._task is not None and self._task.cancel()
 
     def disarm(self) -> None:
-        # Before Python 3.11, a task does not count the requests to cancel it.
-        self.was_only_cause = self._has_cancelled and getattr(self._task, "uncancel", int)() == 0
+        if self._has_cancelled:
+            # Before Python 3.11, a task does not count the requests to cancel it.
+            other_requests = self._task.uncancel() if self._task is not None and hasattr(self._task, "uncancel") else 0
+            self.was_only_cause = other_requests == 0
+            self._has_cancelled = False
         self._task = None

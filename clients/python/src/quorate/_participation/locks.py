@@ -3,108 +3,111 @@
 from __future__ import annotations
 
 import asyncio
+import math
+import os
 import time
+from collections.abc import Callable
 from contextlib import closing
 
 from .._errors import LockLostError, QuorateError
-from .._rules import Gateway, is_away
+from .._rules import Gateway
 from .._waiting import complete
-from . import interruption
-from .connection import KeptConnection
-from .monitor import Monitor, Waiter, block, now, start_thread, suspend
+from .connection import Failure, is_transient
+from .interruption import ByCancellation, Interruption, LockInterrupt, of_this_thread
+from .monitor import Monitor, Waiter, block, now, start_thread
 from .seat import (
     ANSWER_S,
     LEAVE_S,
     RETRY_S,
-    Failure,
-    Place,
+    Admission,
     Seat,
     application,
     has_ended,
+    request,
 )
 
 #: The holder gives up with this share of its lease left, so that its block has time to end.
-_NOTICE_SHARE = 0.2
+_GIVING_UP_SHARE = 0.2
+#: A block begins only with this share left, so that the next heartbeat has time to arrive.
+_BEGINNING_SHARE = 0.4
+#: Even with a shorter timeout, the cluster has this long to say whether the lock is free.
+_FIRST_ANSWER_S = 3.0
 #: A wait does not count the time in which the machine is suspended, so the clock is read this often.
-_LOOK_S = 0.1
+_LOOK_S = 0.05
 
 
 class _Attempt:
-    """One place in the queue of a lock, from joining to leaving."""
+    """One place in the queue of a lock, from joining to leaving. The monitor guards it."""
 
     def __init__(self, gateway: Gateway, application: dict[str, object]) -> None:
         self.monitor = Monitor()
-        self.granted: Place | None = None
+        self.seat = Seat(gateway, application, self.monitor, self._on_change)
+        self.granted: Admission | None = None
         self.is_in_block = False
         self.lost: LockLostError | None = None
+        self.interrupt: type[LockInterrupt] = type("LockInterrupt", (LockInterrupt,), {})
+        self.process_id = os.getpid()
         self._key = application["lock"]
-        self._interruption: interruption.Interruption | None = None
-        self._connection = KeptConnection(ANSWER_S)
-        self._is_waiting = False
-        with self.monitor:
-            self.seat = Seat(gateway, application, self.monitor, self._on_change)
+        self._interruption: Interruption | None = None
+        self._connection = self.seat.connection()
+        self._is_watching = False
 
     def _on_change(self) -> None:
-        place = self.seat.place
-        if place is not None and self.granted is None:
-            if place.holder is None:
-                self.granted = place
-            elif not self._is_waiting:
-                self._is_waiting = True
-                start_thread("wait for a lock", self._await_grant)
+        admission = self.seat.admission
+        if admission is not None and not self._is_watching:
+            self._is_watching = True
+            self.granted = admission if admission.holder is None else None
+            start_thread("lock", self._watch)
         self.check_lease()
 
-    def _await_grant(self) -> None:
+    def _watch(self) -> None:
         with closing(self._connection):
             while self.seat.error is None and self.granted is None:
-                try:
-                    answer = self.seat.request(self._connection, "GET", "/lock")
-                    with self.monitor:
-                        self.granted = Place.of(answer) if answer else None
-                        self.monitor.changed()
-                except Failure as error:
-                    if is_away(error):
-                        time.sleep(RETRY_S)
-                    else:
-                        with self.monitor:
-                            self.seat.end(error)
+                self._await_grant()
+        while not self.monitor.wait_for(lambda: self.seat.error, _LOOK_S):
+            with self.monitor.lock:
+                self.check_lease()
 
-    def _spare_s(self, notices: int) -> float:
-        return -1.0 if self.granted is None else self.seat.lease_end - notices * _NOTICE_SHARE * self.granted.lease_s - now()
+    def _await_grant(self) -> None:
+        try:
+            answer = request(self._connection, "GET", "/lock")
+            with self.monitor.lock:
+                self.granted = Admission.of(answer) if answer else None
+                self.monitor.changed()
+        except Failure as error:
+            if is_transient(error):
+                time.sleep(RETRY_S)
+            else:
+                with self.monitor.lock:
+                    self.seat.end(error)
 
-    def is_ready(self) -> bool:
-        """Whether it holds the lock, and the next heartbeat has time to arrive."""
-        return self._spare_s(2) > 0
+    def lease_share_left(self) -> float:
+        return -math.inf if self.granted is None else (self.seat.lease_end - now()) / self.granted.lease_s
 
     def check_lease(self) -> None:
-        """Gives the lock up for good if its lease is nearly over. The caller holds the monitor."""
-        if self.is_in_block and self.lost is None and self._spare_s(1) <= 0:
+        """Gives the lock up for good if its lease is nearly over."""
+        if self.is_in_block and self.lost is None and self.lease_share_left() <= _GIVING_UP_SHARE:
             cause = self.seat.error or "no leader has confirmed it in time"
             self.lost = LockLostError(f"the lock `{self._key}` is lost: {cause}")
             self.seat.end(self.lost)
             if self._interruption is not None:
-                self._interruption.fire(self.lost)
+                self._interruption.fire(self.interrupt)
 
-    def enter(self, stop: interruption.Interruption | None) -> None:
-        with self.monitor:
-            self._interruption = stop
-            self.is_in_block = True
-            self.seat.may_leave = False
-        start_thread("lease of a lock", self._watch_lease)
-
-    def _watch_lease(self) -> None:
-        with self.monitor:
-            while self.is_in_block and self.lost is None:
-                self.monitor.wait(min(self._spare_s(1), _LOOK_S))
-                self.check_lease()
+    def enter(self, interruption: Interruption | None) -> bool:
+        """Begins the block, unless the lease has run low again."""
+        with self.monitor.lock:
+            self._interruption = interruption
+            self.is_in_block = self.lease_share_left() > _GIVING_UP_SHARE
+            self.seat.may_leave = not self.is_in_block
+            return self.is_in_block
 
     def leave(self) -> None:
-        with self.monitor:
-            stop = self._interruption
-            self._interruption = None
+        with self.monitor.lock:
             try:
-                if stop is not None:
-                    stop.disarm()
+                interruption = self._interruption
+                self._interruption = None
+                if interruption is not None:
+                    interruption.disarm()
                 self.check_lease()
             finally:
                 self.is_in_block = False
@@ -126,7 +129,7 @@ class _LockRules:
     def number(self) -> int:
         """Higher than the number of every earlier holder. A resource that refuses a lower one than it has seen is safe from them."""
         if self._attempt is None or self._attempt.granted is None:
-            raise RuntimeError("a lock has a number only inside its `with` block")
+            raise RuntimeError("a lock has no number before its `with` block")
         return self._attempt.granted.number
 
     @property
@@ -135,72 +138,86 @@ class _LockRules:
         attempt = self._attempt
         if attempt is None:
             return False
-        with attempt.monitor:
+        with attempt.monitor.lock:
             attempt.check_lease()
             return attempt.is_in_block and attempt.lost is None
 
-    async def _acquire(self, wait: Waiter) -> _Attempt:
+    async def _acquire(self, wait: Waiter, make_interruption: Callable[[], Interruption]) -> None:
         if self._attempt is not None and self._attempt.is_in_block:
             raise RuntimeError(f"this object holds the lock `{self.key}` already; call `lock` again for each block")
-        deadline = None if self._timeout is None else now() + self._timeout
+        deadline = math.inf if self._timeout is None else now() + self._timeout
         while True:
             attempt = _Attempt(self._gateway, self._application)
             try:
+                attempt.seat.start()
                 if await self._is_granted(attempt, wait, deadline):
                     self._attempt = attempt
-                    return attempt
+                    if attempt.enter(make_interruption() if self._interrupts else None):
+                        return
             except BaseException:
                 await self._leave(attempt, wait)
                 raise
             attempt.leave()
 
-    async def _is_granted(self, attempt: _Attempt, wait: Waiter, deadline: float | None) -> bool:
+    async def _is_granted(self, attempt: _Attempt, wait: Waiter, deadline: float) -> bool:
         """Returns False if the leader has missed the heartbeats, so that the lock must be asked for again."""
         seat = attempt.seat
-        await wait(attempt.monitor, lambda: seat.place or seat.error)
-        timeout = None if deadline is None else deadline - now()
-        if not await wait(attempt.monitor, lambda: attempt.is_ready() or seat.error, timeout):
-            cause = f"{seat.place.holder} held it" if seat.place and seat.place.holder else "no leader confirmed it"
+        await wait(attempt.monitor, lambda: seat.admission or seat.error, max(deadline - now(), _FIRST_ANSWER_S))
+        if not await wait(attempt.monitor, lambda: attempt.granted or seat.error, deadline - now()):
+            cause = f"{seat.admission.holder} held it" if seat.admission else "no leader answered"
             raise TimeoutError(f"the lock `{self.key}` was not free within {self._timeout} seconds: {cause}")
+        if not await wait(attempt.monitor, lambda: attempt.lease_share_left() > _BEGINNING_SHARE or seat.error, ANSWER_S):
+            raise QuorateError(f"no heartbeat for the lock `{self.key}` is answered in time; a slow link needs a longer `ttl`", 503, "unavailable")
         if seat.error is not None and not has_ended(seat.error):
             raise seat.error
         return seat.error is None
 
     async def _leave(self, attempt: _Attempt, wait: Waiter) -> None:
-        attempt.leave()
-        await wait(attempt.monitor, lambda: attempt.seat.is_gone, LEAVE_S)
+        if attempt.process_id == os.getpid():
+            attempt.leave()
+            await wait(attempt.monitor, lambda: attempt.seat.is_gone, LEAVE_S)
 
 
 class Lock(_LockRules):
     """A lock of the cluster, which is held inside a `with` block. Each thread needs an object of its own."""
 
     def __enter__(self) -> Lock:  # noqa: PYI034
-        attempt = complete(self._acquire(block))
-        attempt.enter(interruption.of_this_thread() if self._interrupts else None)
+        earlier = self._attempt
+        try:
+            complete(self._acquire(block, of_this_thread))
+        except BaseException:
+            # An interrupt may come just after the lock was taken.
+            if self._attempt is not None and self._attempt is not earlier:
+                self._attempt.leave()
+            raise
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         attempt = self._attempt
         assert attempt is not None
-        complete(self._leave(attempt, block))
-        if attempt.lost is not None and error is None:
-            raise attempt.lost
+        try:
+            complete(self._leave(attempt, block))
+        except attempt.interrupt:
+            attempt.leave()
+        if attempt.lost is not None and (error is None or isinstance(error, attempt.interrupt)):
+            raise attempt.lost from error
 
 
 class AsyncLock(_LockRules):
     """A lock of the cluster, which is held inside an `async with` block. Each task needs an object of its own."""
 
     async def __aenter__(self) -> AsyncLock:  # noqa: PYI034
-        attempt = await self._acquire(suspend)
-        self._cancellation = interruption.ByCancellation()
-        attempt.enter(self._cancellation if self._interrupts else None)
+        await self._acquire(Monitor.wait_in_loop, self._cancel_this_task)
         return self
+
+    def _cancel_this_task(self) -> Interruption:
+        self._cancellation = ByCancellation()
+        return self._cancellation
 
     async def __aexit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         attempt = self._attempt
         assert attempt is not None
-        cancellation = self._cancellation
-        await self._leave(attempt, suspend)
-        is_own_cancellation = isinstance(error, asyncio.CancelledError) and cancellation.was_only_cause
+        await self._leave(attempt, Monitor.wait_in_loop)
+        is_own_cancellation = isinstance(error, asyncio.CancelledError) and self._interrupts and self._cancellation.was_only_cause
         if attempt.lost is not None and (error is None or is_own_cancellation):
-            raise attempt.lost
+            raise attempt.lost from error

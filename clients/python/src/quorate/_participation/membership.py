@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 import warnings
 from collections.abc import Generator
@@ -10,16 +11,15 @@ from typing import Any
 from urllib.parse import quote
 
 from .._errors import NotOwnerError, QuorateError
-from .._rules import NOTICE_S, PAUSE_S, Gateway, is_away
-from .._waiting import complete, iterate
-from .connection import KeptConnection
+from .._rules import NOTICE_S, PAUSE_S, Gateway
+from .connection import Failure, KeptConnection, is_transient
 from .monitor import Monitor, now, start_thread
 from .outbox import Outbox
-from .prefix import Ownership, PrefixCopy, locate, size_of_value
-from .seat import ANSWER_S, RETRY_S, Failure, Seat, has_ended
+from .prefix import Ownership, PrefixCopy, locate
+from .seat import ANSWER_S, RETRY_S, Seat, has_ended
 
-#: The gateway sends a comment every 15 seconds.
-_FEED_SILENCE_S = 35.0
+#: The gateway sends a comment every second.
+_FEED_SILENCE_S = 5.0
 
 
 class Membership:
@@ -35,6 +35,7 @@ class Membership:
         self.has_begun = False
         #: Why it has ended for good.
         self.error: Exception | None = None
+        self._query = f"prefix={quote(prefix, safe='')}"
         self._gateway = gateway
         self._application = application
         self._rejoins = rejoins
@@ -45,32 +46,36 @@ class Membership:
         self._feed: KeptConnection | None = None
         #: Since when the gateway has sent an older state than the copy.
         self._behind_since: float | None = None
-        with self.monitor:
-            self.seat = Seat(gateway, application, self.monitor, self._reconcile)
+        #: Set once it leaves, so that it takes no further write.
+        self.is_leaving = False
+        self.seat = Seat(gateway, application, self.monitor, self._reconcile)
+
+    def start(self) -> None:
+        start_thread("writes", self.outbox.run)
+        self.seat.start()
 
     def owns(self, key: str) -> bool:
         shard = self.ownership.shard
-        return shard is not None and locate(self.prefix, key)[0] in shard.hashes and now() < self.seat.lease_end
+        return shard is not None and locate(self.prefix, key) in shard.hashes and now() < self.seat.lease_end
 
-    def write(self, key: str, value: str | None, epoch: int | None) -> int:
-        """Queues a write, and returns its number."""
-        key_hash, size = locate(self.prefix, key)
-        if value is not None:
-            size += size_of_value(value)
+    def write(self, key: str, value: str | None, epoch: int | None) -> None:
+        """Queues a write whose value was checked."""
+        key_hash = locate(self.prefix, key)
         shard = self.ownership.shard
-        if shard is None or key_hash not in shard.hashes:
+        if shard is None or not shard.hashes.start <= key_hash < shard.hashes.stop or self.is_leaving:
             raise self._refusal(key, key_hash)
-        return self.outbox.add(self.seat, (key, value, shard.epoch if epoch is None else epoch, size))
+        self.outbox.add(self.seat, (key, value, shard.epoch if epoch is None else epoch))
 
     def _refusal(self, key: str, key_hash: int) -> NotOwnerError:
         if key_hash < 0:
             return NotOwnerError(f"`{key}` is not under the prefix `{self.prefix}`", 409, "not_owner")
-        if self.ownership.shard is None:
-            return NotOwnerError(f"the write of `{key}` is refused: {self.seat.error or 'the participant is catching up'}", 409, "participant_ended")
+        if self.ownership.shard is None or self.is_leaving:
+            cause = self.seat.error or f"the participant is {'leaving' if self.is_leaving else 'catching up'}"
+            return NotOwnerError(f"the write of `{key}` is refused: {cause}", 409, "participant_ended")
         return NotOwnerError(f"`{key}` belongs to {self.owner_of(key)}, and not to {self._application['name']}", 409, "not_owner")
 
     def owner_of(self, key: str) -> str | None:
-        key_hash = locate(self.prefix, key)[0]
+        key_hash = locate(self.prefix, key)
         return next((shard.owner for shard in self.copy.shards.values() if key_hash in shard.hashes), None)
 
     def close(self) -> None:
@@ -84,20 +89,20 @@ class Membership:
     def _reconcile(self) -> None:
         """Derives the own shard from the seat and the copy. The copy counts only once it has the seat's arrival."""
         seat = self.seat
-        if seat.place is not None and self._feed is None and not self._is_closed:
-            self._feed = KeptConnection(_FEED_SILENCE_S)
+        if seat.admission is not None and self._feed is None and not self._is_closed:
+            self._feed = KeptConnection(self._gateway, _FEED_SILENCE_S)
             start_thread("updates", self._follow)
         shard = None
-        if seat.error is None and seat.place is not None and self.copy.ledger_size > seat.place.number:
-            shard = self.copy.shards.get(seat.place.key)
+        if seat.error is None and seat.admission is not None and self.copy.ledger_size > seat.admission.number:
+            shard = self.copy.shards.get(seat.admission.key)
             if shard is None:
                 seat.end(QuorateError("the leader has ended the participant, because its heartbeats were missing", 409, "participant_ended"))
         self.has_begun |= shard is not None
         self._awaits_answers &= not self.outbox.is_idle()
         self.ownership.set(None if self._awaits_answers else shard)
         if seat.error is not None and self.error is None and not self._is_rejoining:
-            may_pass = has_ended(seat.error) or (isinstance(seat.error, Failure) and is_away(seat.error))
-            if self._rejoins and self.has_begun and may_pass and not self._is_closed:
+            may_rejoin = has_ended(seat.error) or is_transient(seat.error)
+            if self._rejoins and self.has_begun and may_rejoin and not self._is_closed:
                 self._is_rejoining = True
                 start_thread("joining again", self._rejoin)
             else:
@@ -116,23 +121,24 @@ class Membership:
     def _rejoin(self) -> None:
         """Joins again, unless the prefix was freed, which joining would undo."""
         refusal = None
-        with closing(KeptConnection(ANSWER_S)) as connection:
+        with closing(KeptConnection(self._gateway, ANSWER_S)) as connection:
             while not self._is_closed:
                 try:
-                    complete(self._gateway.over(connection).shards(self.prefix))
+                    connection.request("GET", f"/api/v1/shards?{self._query}")
                     break
                 except Failure as error:
-                    if not is_away(error):
+                    if not is_transient(error):
                         refusal = error
                         break
                     time.sleep(PAUSE_S)
-        with self.monitor:
-            self.monitor.wait_for(self.outbox.is_idle)
+        self.monitor.wait_for(self.outbox.is_idle)
+        with self.monitor.lock:
             self._is_rejoining = False
             if refusal is not None and self.error is None:
                 self._end(refusal)
             elif not self._is_closed and self.error is None:
                 self.seat = Seat(self._gateway, self._application, self.monitor, self._reconcile)
+                self.seat.start()
             self._reconcile()
 
     def _follow(self) -> None:
@@ -143,7 +149,7 @@ class Membership:
                 try:
                     with closing(self._updates(connection)) as updates:
                         for update in updates:
-                            with self.monitor:
+                            with self.monitor.lock:
                                 if self._is_closed or not self._take(update):
                                     break
                 except (*Failure, ValueError) as error:
@@ -152,8 +158,8 @@ class Membership:
                 time.sleep(RETRY_S)
 
     def _may_follow_after(self, error: Exception) -> bool:
-        with self.monitor:
-            if isinstance(error, Failure) and is_away(error):
+        with self.monitor.lock:
+            if is_transient(error):
                 return True
             # The gateway may have read this just before the prefix was sharded. If it is free, the heartbeats are refused too.
             if getattr(error, "code", None) == "not_found" and self.error is None:
@@ -165,15 +171,19 @@ class Membership:
     def _updates(self, connection: KeptConnection) -> Generator[dict[str, Any], None, None]:
         """Joins the parts of each update."""
         values: dict[str, str | None] = {}
-        path = f"/api/v1/shards/updates?prefix={quote(self.prefix, safe='')}"
-        with closing(iterate(self._gateway.over(connection).events_at(path))) as events:
-            for event in events:
-                if values or event["more"]:
-                    values.update(event["values"])
-                    event["values"] = values
-                if not event["more"]:
-                    values = {}
-                    yield event
+        begun = b""
+        with closing(connection.stream(f"/api/v1/shards/updates?{self._query}")) as pieces:
+            for piece in pieces:
+                if self._is_closed:
+                    return
+                *lines, begun = (begun + piece).split(b"\n")
+                for event in [json.loads(line[5:].decode()) for line in lines if line.startswith(b"data:")]:
+                    if values or event["more"]:
+                        values.update(event["values"])
+                        event["values"] = values
+                    if not event["more"]:
+                        values = {}
+                        yield event
 
     def _take(self, update: dict[str, Any]) -> bool:
         """Applies an update. Returns False if it is older than the copy, and the gateway may yet catch up."""
@@ -185,7 +195,7 @@ class Membership:
             if self.error is None:
                 self._end(QuorateError("the ledger lacks changes that this participant has seen: it was restored from an older backup"))
         self._behind_since = None
-        own_key = self.seat.place.key if self.seat.place else ""
+        own_key = self.seat.admission.key if self.seat.admission else ""
         before = self.copy.shards.get(own_key)
         self.copy.apply(update)
         after = self.copy.shards.get(own_key)
@@ -194,5 +204,8 @@ class Membership:
             if update["kind"] != "next" and after is not None and after.epoch != before.epoch:
                 self.ownership.set(None)
                 self._awaits_answers = True
-        self._reconcile()
+        if update["shards"] or update["departed"] or update["kind"] != "next":
+            self._reconcile()
+        else:
+            self.monitor.changed()
         return True

@@ -19,28 +19,30 @@ _NOT_IN_KEYS = re.compile(r"[\s\x00-\x1f\x7f-\x9f]")
 _NOT_IN_VALUES = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]|\r(?!\n)")
 _NO_HASHES = range(0)
 
-#: A key, its value or None for a deletion, the epoch, and the size in bytes.
-Write = tuple[str, Optional[str], int, int]
+#: A key, its value or None for a deletion, and an epoch. It is sent as it is.
+Write = tuple[str, Optional[str], int]
 
 
 @functools.lru_cache(maxsize=1 << 16)
-def locate(prefix: str, key: str) -> tuple[int, int]:
-    """Returns the hash that places a key in a shard, and the key's size in bytes. The hash is -1 if the key is not under the prefix."""
-    size = len(key.encode())
-    if not 0 < size <= _KEY_BYTES_MAX or _NOT_IN_KEYS.search(key):
+def locate(prefix: str, key: str) -> int:
+    """Checks a key, and returns the hash that places it in a shard. The hash is -1 if the key is not under the prefix."""
+    if not 0 < len(key.encode()) <= _KEY_BYTES_MAX or _NOT_IN_KEYS.search(key):
         raise QuorateError(f"a key has from 1 to {_KEY_BYTES_MAX} bytes, and no space or control character", 400, "invalid")
     if not key.startswith(prefix):
-        return -1, size
+        return -1
     segment = key[len(prefix) :].partition("/")[0]
-    return int.from_bytes(hashlib.sha256(segment.encode()).digest()[:4], "big"), size
+    return int.from_bytes(hashlib.sha256(segment.encode()).digest()[:4], "big")
 
 
-def size_of_value(value: str) -> int:
+def check_value(value: object) -> None:
     """Checks a value here, because the gateway would refuse its whole batch."""
-    size = len(value.encode())
-    if size > _VALUE_BYTES_MAX or _NOT_IN_VALUES.search(value):
+    if not isinstance(value, str):
+        raise TypeError(f"a value is a string, and not {type(value).__name__}; `json.dumps` makes one")
+    # A character has at most four bytes.
+    if len(value) <= _VALUE_BYTES_MAX // 4 and value.isprintable():
+        return
+    if len(value.encode()) > _VALUE_BYTES_MAX or _NOT_IN_VALUES.search(value):
         raise QuorateError(f"a value has at most {_VALUE_BYTES_MAX} bytes, and no control character but line ends and tabs", 400, "invalid")
-    return size
 
 
 @dataclass(frozen=True)
@@ -77,7 +79,7 @@ class Keys:
         self._existing = sorted(filter(self.__contains__, existing)) if self._hashes else []
 
     def __contains__(self, key: str) -> bool:
-        return any(locate(self._prefix, key)[0] in part for part in self._hashes)
+        return any(locate(self._prefix, key) in part for part in self._hashes)
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._existing)
@@ -129,7 +131,7 @@ class Ownership:
 
 
 class PrefixCopy:
-    """The agreed state of a prefix, under the participant's writes that this state may lack. The caller holds the monitor."""
+    """The agreed state of a prefix, under the participant's writes that this state may lack. The caller holds the monitor's lock."""
 
     def __init__(self) -> None:
         #: The size of the ledger after the last entry that this copy has.
@@ -166,18 +168,21 @@ class PrefixCopy:
     def _settle(self) -> None:
         own = self.own
         while self._acknowledged and self._acknowledged[0][0] <= self.ledger_size:
-            for write in self._acknowledged.popleft()[1]:
-                if own.get(write[0]) is write:
-                    del own[write[0]]
+            _, writes = self._acknowledged.popleft()
+            for write in writes:
+                key, _, _ = write
+                if own.get(key) is write:
+                    del own[key]
 
     def take_back_refused(self, unanswered: Iterable[Write]) -> None:
         """Keeps only the acknowledged writes, and then these."""
         acknowledged = [write for _, writes in self._acknowledged for write in writes]
-        self.own = {write[0]: write for write in [*acknowledged, *unanswered] if write[0] in self.own}
+        newest = {write[0]: write for write in [*acknowledged, *unanswered]}
+        self.own = {key: newest[key] for key in self.own if key in newest}
 
     def keep_own_in(self, prefix: str, hashes: range) -> None:
         """A write of a key that has got another owner is either in `agreed` already, or will be refused."""
-        self.own = {key: write for key, write in self.own.items() if locate(prefix, key)[0] in hashes}
+        self.own = {key: write for key, write in self.own.items() if locate(prefix, key) in hashes}
 
     def forget_own(self) -> None:
         self._acknowledged.clear()
@@ -189,7 +194,7 @@ class PrefixCopy:
 
     def values(self) -> dict[str, str]:
         values = self.agreed.copy()
-        for key, value, _, _ in self.own.values():
+        for key, value, _ in self.own.values():
             if value is None:
                 values.pop(key, None)
             else:
@@ -205,14 +210,14 @@ class SharedState(Mapping[str, str]):
         self._monitor = monitor
 
     def __getitem__(self, key: str) -> str:
-        with self._monitor:
+        with self._monitor.lock:
             value = self._copy.get(key)
         if value is None:
             raise KeyError(key)
         return value
 
     def copy(self) -> dict[str, str]:
-        with self._monitor:
+        with self._monitor.lock:
             return self._copy.values()
 
     def __iter__(self) -> Iterator[str]:

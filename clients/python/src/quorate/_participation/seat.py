@@ -7,7 +7,6 @@ import math
 import os
 import secrets
 import socket
-import threading
 import time
 from collections.abc import Callable
 from contextlib import closing
@@ -15,9 +14,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._errors import QuorateError
-from .._rules import SILENCE_S, Gateway, is_away
-from .._waiting import complete
-from .connection import KeptConnection
+from .._rules import SILENCE_S, Gateway
+from .connection import Failure, KeptConnection, is_transient
 from .monitor import Monitor, now, start_thread
 
 #: The pause before a request is repeated.
@@ -27,8 +25,6 @@ ANSWER_S = 15.0
 #: How long a participant tries to tell the leader that it leaves. Otherwise it ends with its time to live.
 LEAVE_S = 3.0
 _HOST_CHARACTERS_MAX = 64
-
-Failure = (OSError, QuorateError)
 
 
 def application(subject: dict[str, str], name: str | None, ttl: float | None) -> dict[str, object]:
@@ -44,8 +40,19 @@ def has_ended(error: BaseException | None) -> bool:
     return isinstance(error, QuorateError) and error.code == "participant_ended"
 
 
+def request(connection: KeptConnection, method: str, path: str, body: bytes = b"") -> Any:
+    """Makes a request of a participant. Returns the answer's JSON, or None if it has no body."""
+    answer = connection.request(method, f"/api/v1/participant{path}", body)
+    try:
+        return json.loads(answer.decode()) if answer else None
+    except ValueError:
+        raise QuorateError("the gateway's answer is not JSON") from None
+
+
 @dataclass(frozen=True)
-class Place:
+class Admission:
+    """What the leader answers to a participant that has joined."""
+
     key: str
     number: int
     heartbeat_s: float
@@ -54,23 +61,23 @@ class Place:
     holder: str | None
 
     @classmethod
-    def of(cls, answer: dict[str, Any]) -> Place:
+    def of(cls, answer: dict[str, Any]) -> Admission:
         holder = answer["waits_for"]["holder"] if answer["waits_for"] else None
         return cls(answer["key"], answer["number"], answer["heartbeat_ms"] / 1000, answer["lease_ms"] / 1000, holder)
 
 
 class Seat:
-    """Joins at once, in a thread of its own. The monitor guards its attributes, and `on_change` is called with the monitor held."""
+    """Talks in a thread of its own. The monitor guards its attributes, and `on_change` is called with the monitor's lock held."""
 
     def __init__(self, gateway: Gateway, application: dict[str, object], monitor: Monitor, on_change: Callable[[], None]) -> None:
         self._gateway = gateway
         self._application = application
         self._monitor = monitor
         self._on_change = on_change
-        self._headers = {"Quorate-Participant": secrets.token_hex(32)}
-        #: Wakes the thread. The monitor would wake it at every write.
-        self._stop = threading.Condition()
-        self.place: Place | None = None
+        self._secret = secrets.token_hex(32)
+        #: Wakes the thread when the seat ends. `monitor` would wake it at every write.
+        self._ending = Monitor()
+        self.admission: Admission | None = None
         #: No other participant takes over before this time.
         self.lease_end = -math.inf
         #: Why it has ended, or could not join.
@@ -79,98 +86,90 @@ class Seat:
         self.may_leave = True
         #: Whether its thread has ended.
         self.is_gone = False
+
+    def start(self) -> None:
         start_thread("heartbeats", self._run)
 
-    def request(self, connection: KeptConnection, method: str, path: str, body: object = None) -> Any:
-        """Returns the answer's JSON, or None if it has no body."""
-        answer = complete(self._gateway.over(connection).read(f"/api/v1/participant{path}", body, self._headers, method))
-        try:
-            return json.loads(answer) if answer else None
-        except ValueError:
-            raise QuorateError("the gateway's answer is not JSON") from None
+    def connection(self, silence_s: float = ANSWER_S) -> KeptConnection:
+        return KeptConnection(self._gateway, silence_s, {"Quorate-Participant": self._secret})
 
     def end(self, error: Exception) -> None:
-        """Stops the heartbeats, and leaves. The caller holds the monitor, and the first error counts."""
+        """Stops the heartbeats, and leaves. The caller holds the monitor's lock, and the first error counts."""
         self.error = self.error or error
         self.lease_end = -math.inf
-        with self._stop:
-            self._stop.notify()
+        with self._ending.lock:
+            self._ending.changed()
         self._monitor.changed()
 
     def _run(self) -> None:
         try:
-            with closing(KeptConnection(ANSWER_S)) as connection:
-                place, sent = self._join(connection)
-            # A connection that has hung must be replaced while the lease lasts.
-            with closing(KeptConnection(min(max(place.lease_s / 2, 2.0), ANSWER_S))) as connection:
-                self._send_heartbeats(connection, place, sent)
+            with closing(self.connection()) as connection:
+                self._send_heartbeats(connection, *self._join(connection))
         except Exception as error:  # noqa: BLE001
-            with self._monitor:
+            with self._monitor.lock:
                 self.end(error)
                 self._on_change()
-        if self.place is not None and not has_ended(self.error):
-            with self._monitor:
-                self._monitor.wait_for(lambda: self.may_leave, self.place.lease_s)
-                may_leave = self.may_leave
-            if may_leave:
-                self._leave()
-        with self._monitor:
+        if self.admission and not has_ended(self.error) and self._monitor.wait_for(lambda: self.may_leave, self.admission.lease_s):
+            self._leave()
+        with self._monitor.lock:
             self.is_gone = True
             self._on_change()
             self._monitor.changed()
 
-    def _join(self, connection: KeptConnection) -> tuple[Place, float]:
+    def _join(self, connection: KeptConnection) -> tuple[Admission, float]:
         began = now()
         while True:
             sent = now()
             try:
-                place = Place.of(self.request(connection, "PUT", "", self._application))
+                admission = Admission.of(request(connection, "PUT", "", json.dumps(self._application).encode()))
             except Failure as error:
+                if getattr(error, "status", None) == 404:
+                    raise QuorateError(f"this gateway may be too old for locks and shards: {error}", 404, "unknown_route") from None
                 is_unreachable = isinstance(error, OSError) and not connection.was_sent
-                if is_unreachable or not is_away(error) or self.error or now() - began > ANSWER_S:
+                if is_unreachable or not is_transient(error) or self.error or now() - began > ANSWER_S:
                     raise
                 time.sleep(RETRY_S)
             else:
-                self._renew(place, sent)
-                return place, sent
+                self._renew(admission, sent)
+                return admission, sent
 
-    def _send_heartbeats(self, connection: KeptConnection, place: Place, confirmed: float) -> None:
-        due = confirmed + place.heartbeat_s
-        while not self._is_ended_before(due):
+    def _send_heartbeats(self, connection: KeptConnection, admission: Admission, confirmed: float) -> None:
+        due = confirmed + admission.heartbeat_s
+        answer_s = now() - confirmed
+        while not self._ending.wait_for(lambda: self.error, due - now()):
+            # A connection that has hung must be replaced while the lease lasts. A slow link gets more time.
+            connection.silence_s = min(max(admission.lease_s / 3, 2 * answer_s), ANSWER_S)
             sent = now()
             try:
-                self.request(connection, "POST", "/heartbeat")
+                request(connection, "POST", "/heartbeat")
             except Failure as error:
-                if not is_away(error) or sent - confirmed > SILENCE_S + place.lease_s:
+                if not is_transient(error) or sent - confirmed > SILENCE_S + admission.lease_s:
                     raise
                 due = now() + RETRY_S
             else:
-                self._renew(place, sent)
+                self._renew(admission, sent)
                 confirmed = sent
-                due = sent + place.heartbeat_s
+                due = sent + admission.heartbeat_s
+            answer_s = now() - sent
 
-    def _is_ended_before(self, due: float) -> bool:
-        with self._stop:
-            return self._stop.wait_for(lambda: self.error is not None, due - now())
-
-    def _renew(self, place: Place, sent: float) -> None:
-        with self._monitor:
-            # The owner must see a lease that has run out, also if this heartbeat renews it.
+    def _renew(self, admission: Admission, sent: float) -> None:
+        with self._monitor.lock:
+            # A lock must see a lease that has run out, also if this heartbeat renews it.
             self._on_change()
-            self.place = place
+            self.admission = admission
             if self.error is None:
-                self.lease_end = sent + place.lease_s
+                self.lease_end = sent + admission.lease_s
             self._on_change()
             self._monitor.changed()
 
     def _leave(self) -> None:
         deadline = now() + LEAVE_S
-        with closing(KeptConnection(LEAVE_S)) as connection:
+        with closing(self.connection(LEAVE_S)) as connection:
             while now() < deadline:
                 try:
-                    self.request(connection, "DELETE", "")
+                    request(connection, "DELETE", "")
                 except Failure as error:
-                    if is_away(error):
+                    if is_transient(error):
                         time.sleep(RETRY_S)
                         continue
                 return

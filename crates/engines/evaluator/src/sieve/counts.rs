@@ -50,7 +50,8 @@ impl Increment {
 /// term, which has at most 53 bits.
 pub(crate) fn count_factors(function: FactorCount, terms: Terms, primes: &[u32]) -> Vec<i8> {
     let increments = increments(function, terms, primes);
-    let (mut small, mut large) = (increments.small, increments.large);
+    let mut small = increments.small;
+    let mut large = increments.large;
     let mut states = vec![0_u16; PERIOD.min(terms.length)];
     for mut increment in small.extract_if(.., |increment| PERIOD.is_multiple_of(increment.stride)) {
         increment.add_to(&mut states);

@@ -15,7 +15,7 @@ const PATTERN_WORDS_MIN: usize = 64;
 const SEGMENT_WORDS: usize = 3 << 10;
 /// The primes below this go through a long window segment by segment, with the wheel.
 const WHEELED_END: u32 = 1 << 14;
-/// Of so many consecutive multiples, from one that this number divides, only the [`SPOKES`] are prime to it.
+/// The wheel skips the multiples of 3 and 5. Only the remainders in [`SPOKES`] are prime to this number.
 const WHEEL: usize = 3 * 5;
 const SPOKES: [usize; 8] = [1, 2, 4, 7, 8, 11, 13, 14];
 /// The primes that have few multiples are taken in groups of this size.

@@ -39,9 +39,9 @@ use super::{
 
 /// A reducer of at most so many points may leave the scans to the reducers within it.
 const FEW_POINTS_MAX: u64 = 16;
-/// Only a reducer of so many points is judged by a sample.
+/// The cost of a reducer is estimated from a sample only if it has at least this many points.
 const SAMPLED_POINTS_MIN: u64 = 1 << 20;
-/// Replaces that number for a reducer that stops early.
+/// The same threshold for a reducer that stops early.
 const TRIED_POINTS_MIN: u64 = 1 << 14;
 /// A reducer is not to blame for the end of the budget if it needs less than one in so many parts of it.
 const BLAMED_SHARES: u64 = 16;
