@@ -222,6 +222,19 @@ class Participants(WithCoordinator):
         subprocess.run([sys.executable, "-c", script, self.real.page], check=True)
         self.assertEqual([(shard["owner"], shard["keys"]) for shard in self.client.shards()], [(None, 1)])
 
+    def test_a_forked_child_cannot_act_for_its_parent(self):
+        script = """
+import os, quorate, sys
+with quorate.Cluster(sys.argv[1]).join("world/", ttl=3600) as me:
+    if os.fork() == 0:
+        me.put("world/a", "from the child")
+    os.wait()
+    me.put("world/b", "from the parent")
+"""
+        ended = subprocess.run([sys.executable, "-c", script, self.real.page], check=True, capture_output=True, text=True)
+        self.assertIn("a child must join for itself", ended.stderr)
+        self.assertEqual([value.value for value in self.client.values("world/")], ["from the parent"])
+
     def test_interrupts_inside_put_confuse_no_later_write(self):
         ada = self.join("ada")
 

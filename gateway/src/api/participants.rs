@@ -12,15 +12,16 @@ use axum::{
     http::{StatusCode, request::Parts},
     response::IntoResponse as _,
 };
+use client::participants::UnsignedBatch;
 use data_encoding::HEXLOWER_PERMISSIVE;
 use schemars::JsonSchema;
-use serde::{Deserialize, de::DeserializeOwned};
+use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::timeout;
 use wire::{
     identity::SecretKey,
     limits::BATCH_BYTES_MAX,
-    participant::{Application, OwnedWrite, ParticipantProof, Place, Subject, WriteBatch, WriteReceipt},
+    participant::{Application, ParticipantProof, Place, Subject, WriteBatch, WriteReceipt},
 };
 
 use super::{
@@ -90,19 +91,13 @@ pub(super) struct JoinBody {
     ttl_ms: Option<u64>,
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "WriteBatch")]
-pub(super) struct WritesBody {
-    /// Higher than that of the participant's previous batch. The last batch may be sent again, and is not applied twice.
-    sequence: u64,
-    /// Each may also be an array of its key, value and epoch.
-    writes: Vec<OwnedWrite>,
-}
-
-async fn parse<T: DeserializeOwned>(body: Body, bytes_max: usize) -> ApiResult<T> {
+async fn parse<T>(
+    body: Body,
+    bytes_max: usize,
+    from_json: fn(&str) -> serde_json::Result<T>,
+) -> ApiResult<T> {
     let text = body::short_text(body, "the body", bytes_max).await?;
-    serde_json::from_str(&text)
+    from_json(&text)
         .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("the body is invalid: {error}")))
 }
 
@@ -111,7 +106,8 @@ pub(super) async fn join(
     key: ParticipantKey,
     body: Body,
 ) -> ApiResult<Json<Place>> {
-    let JoinBody { prefix, lock, name, ttl_ms } = parse(body, APPLICATION_BYTES_MAX).await?;
+    let JoinBody { prefix, lock, name, ttl_ms } =
+        parse(body, APPLICATION_BYTES_MAX, |text| serde_json::from_str(text)).await?;
     let subject = match (prefix, lock) {
         (Some(prefix), None) => Subject::Prefix(prefix),
         (None, Some(lock)) => Subject::Lock(lock),
@@ -155,7 +151,7 @@ pub(super) async fn write(
     key: ParticipantKey,
     body: Body,
 ) -> ApiResult<Json<WriteReceipt>> {
-    let WritesBody { sequence, writes } = parse(body, WRITES_BYTES_MAX).await?;
+    let UnsignedBatch { sequence, writes } = parse(body, WRITES_BYTES_MAX, UnsignedBatch::from_json).await?;
     let batch = WriteBatch::sign(&key.0, sequence, writes);
     Ok(Json(cluster.client_for_shards().await?.write(&batch).await?))
 }

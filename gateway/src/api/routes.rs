@@ -8,6 +8,7 @@ use axum::{
     response::{IntoResponse, Response},
     routing::get,
 };
+use client::participants::UnsignedBatch;
 use serde_json::{Value, json};
 use wire::refusal::RefusalCode;
 
@@ -160,7 +161,7 @@ fn operations() -> Vec<ApiOperation> {
             .responds(204, "It has waited for ten seconds, and keeps its place in the queue", &[]),
         ApiOperation::new(Method::POST, "/api/v1/participant/writes", participants::write)
             .named("writeOwnedValues", "Change keys of the participant's shard")
-            .takes(request_bodies::typed::<participants::WritesBody>)
+            .takes(request_bodies::typed::<UnsignedBatch>)
             .answers("Every write that is not listed as refused was agreed"),
         ApiOperation::new(Method::GET, "/api/v1/counts", status::counts)
             .named("listCounts", "What was counted in the last hour, every ten seconds and now")

@@ -3,10 +3,14 @@
 use std::{
     pin::pin,
     sync::atomic::{AtomicU32, Ordering},
+    time::Duration,
 };
 
 use record::participation::ParticipationError;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::{
+    sync::{Semaphore, oneshot},
+    time::sleep,
+};
 use transport::{Connection, Stream};
 use wire::{
     codec,
@@ -29,6 +33,8 @@ use crate::server::{
 
 /// The number of whole states that one connection receives at once. Each may be as large as all agreed values.
 const WHOLE_UPDATES_MAX: usize = 2;
+/// Each update costs every participant of the prefix a message, however few values it has.
+const UPDATE_PAUSE: Duration = Duration::from_millis(10);
 
 type Reply<T> = oneshot::Sender<Result<T, RequestRefusal>>;
 
@@ -175,6 +181,10 @@ async fn follow(
                 None => return Ok(stream.writer.finish().await?),
             },
             () = &mut left => return Err(ClientRequestError::Gone),
+        }
+        // Meanwhile a busy prefix collects its writes. A backlog is sent without a pause.
+        if feed.is_empty() {
+            sleep(UPDATE_PAUSE).await;
         }
     }
 }

@@ -62,6 +62,12 @@ pub struct PrefixFeed {
 }
 
 impl PrefixFeed {
+    /// Returns whether no update is waiting.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.held_back.is_none() && self.updates.is_empty()
+    }
+
     /// Waits for the next update, and adds to it the changes of values that have queued behind it. Returns `None` at
     /// the end of the feed. Cancel-safe.
     pub async fn next(&mut self) -> Option<Arc<PrefixUpdate>> {

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import math
-import os
 import time
 from collections.abc import Callable
 from contextlib import closing
@@ -14,7 +13,7 @@ from .._rules import Gateway
 from .._waiting import complete
 from .connection import Failure, is_transient
 from .interruption import ByCancellation, Interruption, LockInterrupt, of_this_thread
-from .monitor import Monitor, Waiter, block, now, start_thread
+from .monitor import Forks, Monitor, Waiter, block, now, start_thread
 from .seat import (
     ANSWER_S,
     LEAVE_S,
@@ -46,7 +45,7 @@ class _Attempt:
         self.is_in_block = False
         self.lost: LockLostError | None = None
         self.interrupt: type[LockInterrupt] = type("LockInterrupt", (LockInterrupt,), {})
-        self.process_id = os.getpid()
+        self.forks = Forks.count
         self._key = application["lock"]
         self._interruption: Interruption | None = None
         self._connection = self.seat.connection()
@@ -173,7 +172,7 @@ class _LockRules:
         return seat.error is None
 
     async def _leave(self, attempt: _Attempt, wait: Waiter) -> None:
-        if attempt.process_id == os.getpid():
+        if attempt.forks == Forks.count:
             attempt.leave()
             await wait(attempt.monitor, lambda: attempt.seat.is_gone, LEAVE_S)
 

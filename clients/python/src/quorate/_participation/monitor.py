@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import os
 import threading
 import time
 from collections.abc import Callable
@@ -107,3 +108,18 @@ async def block(monitor: Monitor, condition: Condition, timeout: float | None = 
 def start_thread(name: str, run: Callable[[], None]) -> None:
     """Starts a thread that does not keep the process alive."""
     threading.Thread(target=run, name=f"quorate {name}", daemon=True).start()
+
+
+class Forks:
+    """Tells a child of `os.fork`, which has none of the threads, from its parent. `os.getpid` would cost each write a system call."""
+
+    #: It is higher in a child than in its parent.
+    count = 0
+
+    @classmethod
+    def _note(cls) -> None:
+        cls.count += 1
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=Forks._note)

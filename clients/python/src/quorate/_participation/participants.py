@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import atexit
-import os
 import warnings
 from collections.abc import Callable, Generator
 from typing import Any
@@ -12,7 +11,7 @@ from .._errors import QuorateError
 from .._rules import Gateway
 from .._waiting import complete
 from .membership import Membership
-from .monitor import Monitor, Waiter, block
+from .monitor import Forks, Monitor, Waiter, block
 from .prefix import OwnershipChange, RefusedWrite, SharedState, check_value
 from .seat import ANSWER_S, LEAVE_S, application
 
@@ -28,7 +27,7 @@ class _ParticipantRules:
         self.name = str(self._application["name"])
         self._rejoins = rejoin
         self._joined: Membership | None = None
-        self._process_id = os.getpid()
+        self._forks = Forks.count
         #: The numbers of the writes for which a caller waits, and whose refusal is therefore raised.
         self._awaited: set[int] = set()
 
@@ -36,7 +35,7 @@ class _ParticipantRules:
     def _membership(self) -> Membership:
         if self._joined is None:
             raise RuntimeError("the participant has not joined yet; await it, or use it in `async with`")
-        if os.getpid() != self._process_id:
+        if Forks.count != self._forks:
             raise RuntimeError("this participant belongs to the parent process; a child must join for itself")
         return self._joined
 
@@ -138,7 +137,7 @@ class _ParticipantRules:
 
     async def _leave(self, wait: Waiter) -> None:
         atexit.unregister(self._leave_at_exit)
-        if os.getpid() != self._process_id:
+        if Forks.count != self._forks:
             return
         membership = self._membership
         outbox = membership.outbox
