@@ -12,7 +12,7 @@ use axum::{
     http::{StatusCode, request::Parts},
     response::IntoResponse as _,
 };
-use client::participants::UnsignedBatch;
+use client::participant_json::UnsignedBatch;
 use data_encoding::HEXLOWER_PERMISSIVE;
 use schemars::JsonSchema;
 use serde::Deserialize;

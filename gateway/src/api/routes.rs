@@ -8,7 +8,7 @@ use axum::{
     response::{IntoResponse, Response},
     routing::get,
 };
-use client::participants::UnsignedBatch;
+use client::participant_json::UnsignedBatch;
 use serde_json::{Value, json};
 use wire::refusal::RefusalCode;
 

@@ -8,16 +8,13 @@ use axum::{
     http::StatusCode,
     response::{Response, sse::Event},
 };
-use client::prefix_feed::PrefixFeed;
+use client::{participant_json::UpdatePart, prefix_feed::PrefixFeed};
 use futures_util::stream;
 use record::participation::check_prefix;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::Deserialize;
 use tokio::sync::{Semaphore, SemaphorePermit};
-use wire::{
-    identity::NodeId,
-    shards::{NamedShard, PrefixUpdate, ShardStatus, UpdateKind},
-};
+use wire::shards::{PrefixUpdate, ShardStatus};
 
 use super::state::{ApiResult, ApiState};
 use crate::{
@@ -76,23 +73,6 @@ pub(super) async fn updates(
     ))
 }
 
-/// One event. Only the last one of an update has its shards.
-#[derive(Serialize)]
-struct UpdatePart<'u> {
-    kind: UpdateKind,
-    ledger_size: u64,
-    #[serde(serialize_with = "as_object")]
-    values: Vec<(&'u str, Option<&'u str>)>,
-    shards: &'u [NamedShard],
-    departed: &'u [NodeId],
-    /// Whether the next event continues this update.
-    more: bool,
-}
-
-fn as_object<S: Serializer>(values: &[(&str, Option<&str>)], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_map(values.iter().copied())
-}
-
 /// An update whose values from a key on are still to be sent.
 struct UnsentUpdate {
     update: Arc<PrefixUpdate>,
@@ -132,6 +112,6 @@ impl UpdateEvents {
             bytes += key.len() + value.as_deref().map_or(0, str::len);
             part.values.push((key, value.as_deref()));
         }
-        Some(serde_json::to_string(&part).map(|data| Event::default().data(data)).map_err(axum::Error::new))
+        Some(part.to_json().map(|data| Event::default().data(data)).map_err(axum::Error::new))
     }
 }

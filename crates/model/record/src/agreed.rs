@@ -3,7 +3,10 @@
 //! A version never returns, so a compare-and-set cannot mistake a new value for one that was deleted. A deleted key
 //! leaves nothing behind, so a key without a value begins above the highest version that any deleted key had.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ops::RangeInclusive,
+};
 
 use serde::{Deserialize, Serialize};
 use wire::{
@@ -161,13 +164,13 @@ impl AgreedValues {
     pub fn propose(&self, proposal: Proposal, by: NodeId) -> Result<Agreed, ProposalError> {
         let Proposal { key, value, if_version } = proposal;
         let current = self.get(&key);
-        let recorded_version = self.version_of_record(&key, current, value.is_some())?;
+        let recorded_version = self.totals().version_of_record(&key, current, value.is_some())?;
         let version = current.map_or(0, |current| current.version);
         if let Some(expected) = if_version.filter(|expected| *expected != version) {
             return Err(ProposalError::Version { key, version, expected });
         }
         let agreed = Agreed { key, value, version: recorded_version, by };
-        self.check(&agreed, current)?;
+        self.totals().check(&agreed, current)?;
         Ok(agreed)
     }
 
@@ -176,15 +179,24 @@ impl AgreedValues {
     /// # Errors
     /// [`ProposalError`] if the record is invalid. The store is then unchanged.
     pub fn apply(&mut self, agreed: &Agreed, position: u64, at_ms: u64) -> Result<bool, ProposalError> {
-        self.bytes = self.check(agreed, self.get(&agreed.key))?;
-        let replaced = match agreed.clone().into_change(position, at_ms) {
-            AgreedChange::Value(value) => self.values.insert(value.key.clone(), value),
+        let totals = self.totals();
+        let current = self.values.get_mut(&agreed.key);
+        self.bytes = totals.check(agreed, current.as_deref())?;
+        let had_value = current.is_some();
+        if let (Some(current), Some(value)) = (current, &agreed.value) {
+            let Agreed { version, by, .. } = *agreed;
+            let key = std::mem::take(&mut current.key);
+            *current = AgreedValue { key, value: value.clone(), version, by, at_ms, position };
+            return Ok(true);
+        }
+        match agreed.clone().into_change(position, at_ms) {
+            AgreedChange::Value(value) => drop(self.values.insert(value.key.clone(), value)),
             AgreedChange::Deletion(deletion) => {
+                self.values.remove(&deletion.key);
                 self.deleted.push(deletion);
-                self.values.remove(&agreed.key)
             }
-        };
-        Ok(replaced.is_some())
+        }
+        Ok(had_value)
     }
 
     pub fn get(&self, key: &str) -> Option<&AgreedValue> {
@@ -245,9 +257,22 @@ impl AgreedValues {
             .map(|agreed| agreed.key.as_str())
     }
 
+    fn totals(&self) -> StoreTotals {
+        StoreTotals { bytes: self.bytes, deleted_version_max: self.deleted.version_max }
+    }
+}
+
+/// What the rules for one key need to know of all others.
+#[derive(Clone, Copy)]
+struct StoreTotals {
+    bytes: usize,
+    deleted_version_max: u64,
+}
+
+impl StoreTotals {
     /// Returns the version that the key's next record must have.
     fn version_of_record(
-        &self,
+        self,
         key: &str,
         current: Option<&AgreedValue>,
         has_value: bool,
@@ -255,14 +280,14 @@ impl AgreedValues {
         match (current, has_value) {
             (Some(current), true) => Ok(current.version + 1),
             (Some(current), false) => Ok(current.version),
-            (None, true) => Ok(self.deleted.version_max + 1),
+            (None, true) => Ok(self.deleted_version_max + 1),
             (None, false) => Err(ProposalError::NoValue { key: key.to_owned() }),
         }
     }
 
     /// Checks that the record is a valid next change of its key, which has the value `current`. Returns the total size
     /// after applying it.
-    fn check(&self, agreed: &Agreed, current: Option<&AgreedValue>) -> Result<usize, ProposalError> {
+    fn check(self, agreed: &Agreed, current: Option<&AgreedValue>) -> Result<usize, ProposalError> {
         let Agreed { key, value, version, .. } = agreed;
         check_text(key, value.as_deref().unwrap_or_default())?;
         let due = self.version_of_record(key, current, value.is_some())?;
@@ -287,18 +312,24 @@ fn size_of(key: &str, value: &str) -> usize {
 /// [`ProposalError::Key`] and [`ProposalError::Value`].
 pub fn check_text(key: &str, value: &str) -> Result<(), ProposalError> {
     let is_forbidden = |character: char| character.is_control() || character.is_whitespace();
-    let has_forbidden = !key.bytes().all(|byte| byte.is_ascii_graphic()) && key.contains(is_forbidden);
+    let has_forbidden = !is_within(key, b'!'..=b'~') && key.contains(is_forbidden);
     if key.is_empty() || key.len() > AGREED_KEY_BYTES_MAX || has_forbidden {
         return Err(ProposalError::Key);
     }
     let is_control = |character: char| character.is_control() && !"\n\t".contains(character);
-    let is_plain = || value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    let is_plain = || is_within(value, b' '..=b'~');
     // Reject a lone carriage return, which would overwrite the preceding text on a terminal.
     if value.len() > AGREED_VALUE_BYTES_MAX || !is_plain() && value.replace("\r\n", "\n").contains(is_control)
     {
         return Err(ProposalError::Value);
     }
     Ok(())
+}
+
+/// Has no early exit, so that the compiler tests many bytes at once.
+fn is_within(text: &str, bytes: RangeInclusive<u8>) -> bool {
+    let (lowest, highest) = bytes.into_inner();
+    text.bytes().fold(true, |is_within, byte| is_within & (lowest <= byte) & (byte <= highest))
 }
 
 #[cfg(test)]

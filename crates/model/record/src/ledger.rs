@@ -357,8 +357,14 @@ impl Entry {
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         // A ballot with its path takes up to about 700 bytes.
-        let ballots = if let Record::Decided(decided) = &self.record { decided.ballots.len() } else { 1 };
-        codec::encode_with_capacity(self, 192 + 704 * ballots)
+        let capacity_bytes = match &self.record {
+            Record::Decided(decided) => 192 + 704 * decided.ballots.len(),
+            Record::Agreed(Agreed { key, value, .. }) => {
+                80 + key.len() + value.as_ref().map_or(0, String::len)
+            }
+            _ => 192 + 704,
+        };
+        codec::encode_with_capacity(self, capacity_bytes)
     }
 
     /// # Errors

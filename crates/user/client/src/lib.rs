@@ -25,6 +25,7 @@ mod link;
 mod listing;
 mod live_target;
 pub mod nonce;
+pub mod participant_json;
 pub mod participants;
 mod peer_machine;
 pub mod peer_table;

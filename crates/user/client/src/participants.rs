@@ -1,43 +1,19 @@
 //! Sends the requests of participants, and those about sharded prefixes.
 
 use record::{agreed::check_text, participation::check_application};
-use serde::Deserialize;
 use transport::Stream;
 use wire::{
     codec,
     identity::SecretKey,
     limits::{BATCH_BYTES_MAX, BATCH_WRITES_MAX, PREFIX_UPDATE_BYTES_MAX},
     message::{Request, Response},
-    participant::{
-        Application, OwnedWrite, ParticipantProof, ParticipantRequest, Place, WriteBatch, WriteReceipt,
-    },
+    participant::{Application, ParticipantProof, ParticipantRequest, Place, WriteBatch, WriteReceipt},
     refusal::{Refusal, RefusalCode},
     shards::{PrefixRequest, PrefixUpdate, ShardStatus},
 };
 
 use super::{Client, RESPONSE_TIMEOUT, accepted, history, next_response, unexpected};
 use crate::exit::CommandError;
-
-/// A batch as a participant sends it to its gateway.
-#[derive(Deserialize)]
-#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "WriteBatch"))]
-#[serde(deny_unknown_fields)]
-pub struct UnsignedBatch {
-    /// Higher than that of the participant's previous batch. The last batch may be sent again, and is not applied twice.
-    pub sequence: u64,
-    /// Each may also be an array of its key, value and epoch.
-    pub writes: Vec<OwnedWrite>,
-}
-
-impl UnsignedBatch {
-    /// This stands here because the gateway is optimised for size, which makes its parsers slow.
-    ///
-    /// # Errors
-    /// If the text is no such batch.
-    pub fn from_json(text: &str) -> serde_json::Result<Self> {
-        serde_json::from_str(text)
-    }
-}
 
 /// Returns a key for one participant.
 ///

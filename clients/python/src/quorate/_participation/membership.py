@@ -58,13 +58,13 @@ class Membership:
         shard = self.ownership.shard
         return shard is not None and locate(self.prefix, key) in shard.hashes and now() < self.seat.lease_end
 
-    def write(self, key: str, value: str | None, epoch: int | None) -> None:
-        """Queues a write whose value was checked."""
+    def write(self, key: str, value: str | None, epoch: int | None) -> bool:
+        """Queues a write whose value was checked. Returns whether there is room for more."""
         key_hash = locate(self.prefix, key)
         shard = self.ownership.shard
         if shard is None or not shard.hashes.start <= key_hash < shard.hashes.stop or self.is_leaving:
             raise self._refusal(key, key_hash)
-        self.outbox.add(self.seat, (key, value, shard.epoch if epoch is None else epoch))
+        return self.outbox.add(self.seat, (key, value, shard.epoch if epoch is None else epoch))
 
     def _refusal(self, key: str, key_hash: int) -> NotOwnerError:
         if key_hash < 0:

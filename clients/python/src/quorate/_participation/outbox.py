@@ -58,8 +58,8 @@ class Outbox:
     def is_idle(self) -> bool:
         return not self._unanswered
 
-    def add(self, seat: Seat, write: Write) -> None:
-        """Queues a write. A new seat may write only once the outbox is idle.
+    def add(self, seat: Seat, write: Write) -> bool:
+        """Queues a write, and returns `has_room`. A new seat may write only once the outbox is idle.
 
         An interrupt may come between any two lines, so only one of them makes the write count.
         """
@@ -69,6 +69,7 @@ class Outbox:
         self._unanswered.append(write)
         key, _, _ = write
         self._copy.own[key] = write
+        return len(self._unanswered) < _QUEUED_WRITES_MAX
 
     def close(self) -> None:
         """Gives up the writes that have no answer yet."""

@@ -92,8 +92,7 @@ class _ParticipantRules:
         if epoch is not None:
             _check_epoch(epoch)
         with membership.monitor.lock:
-            membership.write(key, value, epoch)
-            return membership.outbox.has_room()
+            return membership.write(key, value, epoch)
 
     async def _write(self, key: str, value: str | None, epoch: int | None, wait: Waiter) -> None:
         """Queues a write, and waits for its answer."""
