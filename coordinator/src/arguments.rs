@@ -245,7 +245,7 @@ pub enum CoordinatorCommand {
     /// Run a command while holding a lock
     ///
     /// Those that wait for a lock get it in the order in which they asked. The command finds a number in
-    /// QUORATE_LOCK_NUMBER, which is higher than that of every earlier holder. The lock ends with its holder:
+    /// `QUORATE_LOCK_NUMBER`, which is higher than that of every earlier holder. The lock ends with its holder:
     /// if no leader confirms it in time, the command is stopped before another holder gets the lock.
     ///
     /// The exit code is that of the command. It is 4 if the lock was lost, and 5 if --wait has run out.

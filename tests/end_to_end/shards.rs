@@ -221,11 +221,11 @@ fn a_malformed_request_is_refused_with_its_cause() {
 
     let good = (LOW_KEY, Some("grass"), epoch);
     assert_refused(&ada.write(1, &[good, ("world/a b", Some("x"), epoch)]), "invalid", "write 1: a key has");
-    assert_refused(&ada.write(1, &[good; BATCH_WRITES_MAX + 1]), "over_limit", "at most 1024 writes");
+    assert_refused(&ada.write(1, &vec![good; BATCH_WRITES_MAX + 1]), "over_limit", "at most 1024 writes");
     let no_value = json!({ "sequence": 1, "writes": [{ "key": LOW_KEY, "epoch": epoch }] });
     assert_refused(&ada.send("POST", "/writes", &no_value.to_string()), "invalid", "missing field `value`");
     assert_eq!(shards(&cluster)[0]["keys"], 0);
-    let all_refused = ada.write(1, &[(LOW_KEY, Some("grass"), 0); BATCH_WRITES_MAX]).json();
+    let all_refused = ada.write(1, &vec![(LOW_KEY, Some("grass"), 0); BATCH_WRITES_MAX]).json();
     assert_eq!(all_refused["refused"].as_array().map(Vec::len), Some(BATCH_WRITES_MAX));
 }
 

@@ -231,18 +231,27 @@ impl RequestRefusal {
             | Self::NoSize { .. }
             | Self::NoShare { .. }
             | Self::NoLock
+            | Self::Participation(
+                ParticipationError::Prefix
+                | ParticipationError::LockName
+                | ParticipationError::Name
+                | ParticipationError::Ttl
+                | ParticipationError::Overlap { .. }
+                | ParticipationError::JoinedAgain(_)
+                | ParticipationError::Sequence { .. },
+            )
             | Self::NoSwitch { .. }
             | Self::Proposal(ProposalError::Key | ProposalError::Value) => RefusalCode::Invalid,
             Self::UnknownJob(_) | Self::Vote(Rejected::UnknownJob(_)) => RefusalCode::UnknownJob,
-            Self::NoEntry(_) | Self::Vote(Rejected::UnknownWorker(_)) => RefusalCode::NotFound,
+            Self::NoEntry(_)
+            | Self::Participation(ParticipationError::NotSharded(_))
+            | Self::Vote(Rejected::UnknownWorker(_)) => RefusalCode::NotFound,
             Self::NoResultYet(_) | Self::NoValueYet(_) => RefusalCode::NotFinished,
             Self::ValueRemoved { .. } | Self::FileRemoved { .. } => RefusalCode::Removed,
             Self::Proposal(ProposalError::NoValue { .. }) => RefusalCode::NoValue,
             Self::Proposal(ProposalError::Version { .. }) => RefusalCode::VersionMismatch,
             Self::Proposal(ProposalError::Sharded { .. }) | Self::NoShard => RefusalCode::NotOwner,
             Self::Participation(ParticipationError::Absent(_)) => RefusalCode::ParticipantEnded,
-            Self::Participation(ParticipationError::NotSharded(_)) => RefusalCode::NotFound,
-            Self::Participation(_) => RefusalCode::Invalid,
             Self::Batch(refusal) => refusal.code,
             _ => RefusalCode::Other,
         }

@@ -47,7 +47,7 @@ impl LedgerHistory {
             match entry.record {
                 Record::Participation(participation) => history.follow(*participation, position),
                 Record::Agreed(agreed) if agreed.key.starts_with(PREFIX) => {
-                    history.check_write(agreed, position)
+                    history.check_write(agreed, position);
                 }
                 _ => {}
             }

@@ -194,7 +194,7 @@ fn watch(child: Pid, queue: &Receiver<Event>, mut lease: Lease) -> Report {
     loop {
         match next_before(queue, lease.terminate_at_ms) {
             Some(Event::Order(Order::Renew(renewed) | Order::Start { lease: renewed, .. })) => {
-                lease = renewed
+                lease = renewed;
             }
             Some(Event::Order(Order::Signal(received))) => {
                 was_signalled = true;

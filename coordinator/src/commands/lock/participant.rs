@@ -59,7 +59,7 @@ impl LeaderLink {
             };
             match attempt.await {
                 Err(error) if is_transient(&error) && clock::now_ms() < deadline_ms => {
-                    debug!(%error, "trying again")
+                    debug!(%error, "trying again");
                 }
                 answered => return answered,
             }

@@ -16,7 +16,6 @@ use crate::frame::{FrameError, FrameReader, FrameWriter};
 
 /// The first frame of every stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "a stream has one opening, and none is stored")]
 pub enum Opening {
     /// The connection's first stream. The response is a `Welcome`, after which a worker and the coordinator
     /// exchange messages. A leader watch receives `LeaderStatus` updates instead.

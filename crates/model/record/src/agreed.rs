@@ -329,7 +329,7 @@ pub fn check_text(key: &str, value: &str) -> Result<(), ProposalError> {
 /// Has no early exit, so that the compiler tests many bytes at once.
 fn is_within(text: &str, bytes: RangeInclusive<u8>) -> bool {
     let (lowest, highest) = bytes.into_inner();
-    text.bytes().fold(true, |is_within, byte| is_within & (lowest <= byte) & (byte <= highest))
+    text.bytes().map(|byte| byte.wrapping_sub(lowest)).fold(0, u8::max) <= highest - lowest
 }
 
 #[cfg(test)]

@@ -25,24 +25,24 @@ impl Core {
         signed: SignedWrites,
         writes: Vec<OwnedWrite>,
     ) -> Result<WriteReceipt, RequestRefusal> {
-        let writer = signed.participant();
-        let participant = self.state().participants().get(writer)?;
+        let owner = signed.participant();
+        let participant = self.state().participants().get(owner)?;
         let Subject::Prefix(prefix) = participant.application.subject.clone() else {
             return Err(RequestRefusal::NoShard);
         };
         if let Some(last) =
             participant.last_batch.as_ref().filter(|last| last.signature == signed.signature())
         {
-            return Ok(self.repeated_receipt(writer, last, writes));
+            return Ok(self.repeated_receipt(owner, last, writes));
         }
-        self.state().participants().check_sequence(writer, signed.sequence())?;
+        self.state().participants().check_sequence(owner, signed.sequence())?;
 
         // Even a batch without a valid write uses its number, so that a late copy of it cannot succeed.
         self.record(Participation::Signed(signed).into());
         let mut changes = Vec::with_capacity(writes.len());
         let mut refused = Vec::new();
         for (index, write) in (0..).zip(writes) {
-            match self.check_write(writer, write) {
+            match self.check_write(owner, write) {
                 Ok(agreed) => {
                     changes.push((agreed.key.as_str().into(), agreed.value.as_deref().map(Into::into)));
                     self.record(Record::Agreed(agreed));
@@ -51,7 +51,7 @@ impl Core {
             }
         }
         let ledger_size = self.state().size();
-        self.participants.rates.entry(writer).or_default().add(changes.len() as u64, self.clock.now_ms());
+        self.participants.rates.entry(owner).or_default().add(changes.len() as u64, self.clock.now_ms());
         let mut update = PrefixUpdate::new(UpdateKind::Next, ledger_size);
         update.values.extend(changes);
         self.feed(prefix, FeedStep::Update(update));
@@ -59,12 +59,12 @@ impl Core {
         Ok(WriteReceipt { ledger_size, refused })
     }
 
-    fn check_write(&self, writer: NodeId, write: OwnedWrite) -> Result<Agreed, WriteFault> {
+    fn check_write(&self, owner: NodeId, write: OwnedWrite) -> Result<Agreed, WriteFault> {
         let OwnedWrite { key, value, epoch } = write;
-        if !self.state().participants().may_write(writer, &key, epoch) {
+        if !self.state().participants().may_write(owner, &key, epoch) {
             return Err(WriteFault::NotOwner);
         }
-        self.state().agreed().propose(Proposal { key, value, if_version: None }, writer).map_err(|error| {
+        self.state().agreed().propose(Proposal { key, value, if_version: None }, owner).map_err(|error| {
             match error {
                 ProposalError::NoValue { .. } => WriteFault::NoValue,
                 ProposalError::Full => WriteFault::OverLimit,
@@ -75,11 +75,11 @@ impl Core {
 
     /// Answers a batch whose first receipt was lost. The ledger says which writes were refused, but not why, so each
     /// gets the fault that it would have now.
-    fn repeated_receipt(&self, writer: NodeId, last: &LastBatch, writes: Vec<OwnedWrite>) -> WriteReceipt {
+    fn repeated_receipt(&self, owner: NodeId, last: &LastBatch, writes: Vec<OwnedWrite>) -> WriteReceipt {
         let refused = (0..).zip(writes).filter(|(index, _)| !last.is_agreed(*index as usize));
         let explain = |(index, write)| RefusedWrite {
             index,
-            code: self.check_write(writer, write).err().unwrap_or(WriteFault::Other),
+            code: self.check_write(owner, write).err().unwrap_or(WriteFault::Other),
         };
         WriteReceipt { ledger_size: last.ledger_size, refused: refused.map(explain).collect() }
     }

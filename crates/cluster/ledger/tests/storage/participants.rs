@@ -80,26 +80,26 @@ fn regained() -> Vec<Entry> {
     [shared(), vec![leaves(BEA, &[shard(HashRange::ALL, ADA, None, BEA_LEAVES)])]].concat()
 }
 
-fn batch(writer: u8, sequence: u64, writes: &[(&str, u64)]) -> WriteBatch {
+fn batch(owner: u8, sequence: u64, writes: &[(&str, u64)]) -> WriteBatch {
     let write = |(key, epoch): &(&str, u64)| OwnedWrite {
         key: (*key).to_owned(),
         value: Some("grass".to_owned()),
         epoch: *epoch,
     };
-    WriteBatch::sign(&worker(writer), sequence, writes.iter().map(write).collect())
+    WriteBatch::sign(&worker(owner), sequence, writes.iter().map(write).collect())
 }
 
 fn signed(batch: &WriteBatch) -> Entry {
     entry(Participation::Signed(batch.signed_writes()).into())
 }
 
-fn agreed(writer: u8, key: &str, value: &str, version: u64) -> Entry {
-    let by = worker(writer).node_id();
+fn agreed(owner: u8, key: &str, value: &str, version: u64) -> Entry {
+    let by = worker(owner).node_id();
     entry(Record::Agreed(Agreed { key: key.to_owned(), value: Some(value.to_owned()), version, by }))
 }
 
-fn writes(writer: u8, key: &str, epoch: u64) -> Vec<Entry> {
-    vec![signed(&batch(writer, 1, &[(key, epoch)])), agreed(writer, key, "grass", 1)]
+fn writes(owner: u8, key: &str, epoch: u64) -> Vec<Entry> {
+    vec![signed(&batch(owner, 1, &[(key, epoch)])), agreed(owner, key, "grass", 1)]
 }
 
 fn state_after(entries: &[Entry]) -> State {
@@ -113,14 +113,14 @@ fn state_after(entries: &[Entry]) -> State {
 
 #[test]
 fn an_owner_writes_in_every_epoch_since_which_it_has_kept_the_key() {
-    for (before, writer, key, epoch) in [
+    for (before, owner, key, epoch) in [
         (alone(), ADA, HIGH_KEY, ADA_JOINS),
         (shared(), ADA, LOW_KEY, ADA_JOINS),
         (shared(), BEA, HIGH_KEY, BEA_JOINS),
         (regained(), ADA, LOW_KEY, ADA_JOINS),
         (regained(), ADA, HIGH_KEY, BEA_LEAVES),
     ] {
-        let entries = [before, writes(writer, key, epoch)].concat();
+        let entries = [before, writes(owner, key, epoch)].concat();
         assert_eq!(faults_of(&entries), [""; 0], "{key} in epoch {epoch}");
         assert!(state_after(&entries).agreed().get(key).is_some());
     }
