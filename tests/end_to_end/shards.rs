@@ -118,11 +118,9 @@ fn only_the_owner_writes_and_a_repeated_batch_is_applied_once_even_after_a_crash
     assert_exits(&cluster.run_client(&["propose", LOW_KEY, "sand"]), 5, "only the owner of its shard");
     assert_exits(&cluster.run_client(&["delete", LOW_KEY]), 5, "only the owner of its shard");
     for condition in [&[][..], &["If-Match: \"1\""]] {
-        assert_refused(
-            &gateway.with_key("PUT /api/v1/values/world/b", condition, "sand"),
-            "not_owner",
-            "sharded",
-        );
+        // The gateway may still hold a connection to the crashed coordinator, and it repeats no proposal.
+        let propose = || gateway.with_key("PUT /api/v1/values/world/b", condition, "sand");
+        assert_refused(&until(propose, |response| response.status != 503), "not_owner", "sharded");
     }
     succeeds(&cluster.run_client(&["propose", "worldly", "as ever"]));
 

@@ -64,6 +64,8 @@ no_input_breaks! {
     the_decoder_of_blob_replies: "blob_replies",
     the_decoder_of_standings: "standings",
     the_decoder_of_group_responses: "group_responses",
+    the_decoder_of_write_batches: "write_batches",
+    the_decoder_of_prefix_updates: "prefix_updates",
     the_decoder_of_peer_reports: "peer_reports",
     the_decoder_of_peer_orders: "peer_orders",
     the_decoder_of_gossip: "gossip",

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tracing::warn;
 use wire::{digest::Digest, ids::JobId, limits::INLINE_OUTCOME_BYTES_MAX, status::JobProgress};
 
-use super::{Core, jobs::JobRecord, participation::FeedStep};
+use super::{Core, event::FeedStep, jobs::JobRecord};
 
 /// An action of the core that waits until the preceding entries are committed.
 pub(super) enum DeferredAction {

@@ -412,3 +412,11 @@ pub struct FollowedPrefix {
     pub whole: PrefixUpdate,
     pub feed: PrefixFeed,
 }
+
+/// An event in the feed of a prefix. All wait for their commit in one queue, so a new follower gets exactly the updates
+/// that come after its whole state.
+pub(super) enum FeedStep {
+    Follow { whole: PrefixUpdate, reply: oneshot::Sender<Result<FollowedPrefix, RequestRefusal>> },
+    Update(PrefixUpdate),
+    End,
+}

@@ -13,11 +13,11 @@ use client::prefix_feed::PrefixFollowers;
 use record::state::participants::Participants;
 use shards::{Heartbeats, WriteRate};
 use tokio::sync::{Notify, oneshot};
-use wire::{identity::NodeId, participant::Place, shards::PrefixUpdate};
+use wire::{identity::NodeId, participant::Place};
 
 use super::{
     Core, DeferredAction,
-    event::{FollowedPrefix, ParticipationRequest},
+    event::{FeedStep, FollowedPrefix, ParticipationRequest},
 };
 use crate::server::refusal::RequestRefusal;
 
@@ -63,14 +63,6 @@ impl LiveParticipants {
             FeedStep::End => drop(self.followers.remove(&prefix)),
         }
     }
-}
-
-/// An event in the feed of a prefix. All wait for their commit in one queue, so a new follower gets exactly the updates
-/// that come after its whole state.
-pub(super) enum FeedStep {
-    Follow { whole: PrefixUpdate, reply: oneshot::Sender<Result<FollowedPrefix, RequestRefusal>> },
-    Update(PrefixUpdate),
-    End,
 }
 
 impl Core {

@@ -7,9 +7,11 @@ use wire::{
     shards::{HashRange, NamedShard, PerSecond, PrefixUpdate, Shard, ShardStatus, UpdateKind},
 };
 
-use super::FeedStep;
 use crate::server::{
-    core::{Core, event::Requester},
+    core::{
+        Core,
+        event::{FeedStep, Requester},
+    },
     queries::operator_of,
     refusal::RequestRefusal,
 };

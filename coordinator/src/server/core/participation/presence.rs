@@ -11,11 +11,10 @@ use wire::{
     shards::{PrefixUpdate, Shard, UpdateKind},
 };
 
-use super::FeedStep;
 use crate::server::{
     core::{
         Core,
-        event::{Attendance, Requester},
+        event::{Attendance, FeedStep, Requester},
     },
     queries::operator_of,
     refusal::RequestRefusal,

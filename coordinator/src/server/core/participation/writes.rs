@@ -12,9 +12,8 @@ use wire::{
     shards::{PrefixUpdate, UpdateKind},
 };
 
-use super::FeedStep;
 use crate::server::{
-    core::{Core, DeferredAction},
+    core::{Core, DeferredAction, event::FeedStep},
     refusal::RequestRefusal,
 };
 
