@@ -188,6 +188,8 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
         counts,
         votes: Arc::default(),
         fleet: Arc::default(),
+        timelines: Arc::default(),
+        job_work: Arc::default(),
         prefixes: Arc::default(),
         questions: Arc::default(),
         inspector: Arc::new(Inspector::new(!no_trial_runs)),

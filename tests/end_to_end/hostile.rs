@@ -193,6 +193,8 @@ fn a_flood_of_messages_about_foreign_replicas_ends_only_that_connection() {
         'flood: for index in 0..20_000 {
             let foreign = replica(JobId([1; 16]), index);
             let heartbeat = WorkerMessage::Heartbeat {
+                load: None,
+                details: Vec::new(),
                 draining: false,
                 stderr: Vec::new(),
                 in_progress: vec![(foreign, 65_535); 100],
@@ -371,7 +373,13 @@ fn a_dissenter_that_withholds_its_acknowledgement_does_not_block_the_result() {
     let send = |mallory: &mut Intruder, message: &WorkerMessage| {
         runtime.block_on(mallory.control.writer.send(message)).expect("it is sent");
     };
-    let heartbeat = WorkerMessage::Heartbeat { draining: false, stderr: Vec::new(), in_progress: Vec::new() };
+    let heartbeat = WorkerMessage::Heartbeat {
+        load: None,
+        details: Vec::new(),
+        draining: false,
+        stderr: Vec::new(),
+        in_progress: Vec::new(),
+    };
     let CoordinatorMessage::Lease(leases) = receive(&mut mallory) else { panic!("a lease comes first") };
     let (digest, bytes) = junk(1);
     let replica = leases[0].replica;

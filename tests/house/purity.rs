@@ -22,6 +22,7 @@ const PURE: &[(&str, &str)] = &[
     ("quorate-driver", "crates/cluster/driver/"),
     ("quorate-roles", "crates/cluster/roles/"),
     ("quorate-shards", "crates/cluster/shards/"),
+    ("quorate-timeline", "crates/cluster/timeline/"),
     ("quorate-simulator", "crates/cluster/simulator/"),
 ];
 

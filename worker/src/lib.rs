@@ -11,6 +11,7 @@
 //! | [`placement`] | decides whether a card or the cores compute a task |
 //! | [`state`] | keeps outcomes and checkpoints on the disk |
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
+//! | `load` | measures how busy the cores and cards are |
 //! | `pieces` | fetches the pieces of a job's files, from the coordinator and from other workers |
 //! | [`programs`] | runs users' programs in sandboxes |
 //! | `screening` | runs the screenings that a coordinator leases |
@@ -30,6 +31,7 @@ pub mod config;
 pub mod embedded;
 pub mod executor;
 pub mod link;
+mod load;
 pub mod machine;
 mod pieces;
 pub mod placement;

@@ -20,7 +20,10 @@ use wire::{
 use super::{session, unit_table};
 use crate::{
     arguments::{OneWorker, Query, Readmit, Remove, Share, WorkersArgs},
-    client::Client,
+    client::{
+        Client,
+        load_text::{card_lines, cores_text, memory_text, rates_text},
+    },
     exit::{CommandError, DONE},
     group::recovery::member_identity,
     server::admission::OWNER,
@@ -71,12 +74,12 @@ fn print_workers(workers: &[WorkerStatus]) {
     let names = column_width(20, workers.iter().map(|worker| &worker.name));
     let operators = column_width(16, workers.iter().map(|worker| &worker.operator));
     println!(
-        "{:<10}{:<names$}{:<operators$}{:<14}{:>7}{:>9}{:>9}  engines",
-        "key", "name", "operator", "state", "leases", "ballots", "dissents"
+        "{:<10}{:<names$}{:<operators$}{:<14}{:>7}{:>9}{:>9}{:>13}{:>10}  engines",
+        "key", "name", "operator", "state", "leases", "ballots", "dissents", "cores busy", "memory"
     );
     for worker in workers {
         println!(
-            "{:<10}{:<names$}{:<operators$}{:<14}{:>7}{:>9}{:>9}  {}{}",
+            "{:<10}{:<names$}{:<operators$}{:<14}{:>7}{:>9}{:>9}{:>13}{:>10}  {}{}",
             worker.worker.short(),
             worker.name,
             worker.operator,
@@ -84,9 +87,17 @@ fn print_workers(workers: &[WorkerStatus]) {
             worker.leases,
             worker.ballots,
             worker.dissents,
+            cores_text(worker),
+            memory_text(worker),
             worker.engines.join(", "),
             worker.memory_bytes.map_or(String::new(), |bytes| format!("; {} for tasks", ByteSize(bytes)))
         );
+        if !worker.rates.is_empty() {
+            println!("{:<10}rate: {}", "", rates_text(&worker.rates));
+        }
+        for line in card_lines(worker) {
+            println!("{:<10}{line}", "");
+        }
         for standing in &worker.standing {
             if let Some(quarantine) = &standing.quarantine {
                 println!(

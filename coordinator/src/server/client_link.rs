@@ -234,6 +234,16 @@ async fn handle_request(
             let votes = call_core(shared, |reply| CoreRequest::OpenVotes { job, reply }).await?;
             return send_list(stream, votes, Response::OpenVotes).await;
         }
+        Request::Timeline(query) => {
+            return send_view(stream, shared, |reply| CoreRequest::Timeline { query, reply }).await;
+        }
+        Request::Replicas { job, task } => {
+            return send_view(stream, shared, |reply| CoreRequest::Replicas { job, task, reply }).await;
+        }
+        Request::Work(job) => {
+            return send_view(stream, shared, |reply| CoreRequest::Work { job, reply }).await;
+        }
+        Request::Outline(job) => return reports::send_outline(stream, job, shared).await,
         Request::Abandon(job) => {
             let by = requester.unless_owner();
             call_core(shared, |reply| CoreRequest::Abandon { job, by, reply }).await??;
@@ -448,6 +458,17 @@ async fn prove(
         Ok(ProvenEntry { head, path, entry })
     });
     proven.await.map_err(|_| ClientRequestError::Stopping)
+}
+
+/// Sends the core's reply as one value, which may be longer than a frame.
+async fn send_view<T: Serialize>(
+    stream: &mut Stream,
+    shared: &ServerContext,
+    make_request: impl FnOnce(oneshot::Sender<T>) -> CoreRequest,
+) -> Result<(), ClientRequestError> {
+    let bytes = codec::encode_message(&call_core(shared, make_request).await?);
+    results::send_framed(stream, |length_bytes| Response::View { length_bytes }, bytes).await?;
+    Ok(stream.writer.finish().await?)
 }
 
 /// Sends a list in one or more frames. The end of the stream marks the end of the list.
@@ -754,6 +775,7 @@ fn is_read_only(request: &Request) -> bool {
         | Request::Agreed(_)
         | Request::Entry(_)
         | Request::Submission(_)
+        | Request::Outline(_)
         | Request::FindJob(_)
         | Request::List(_)
         | Request::Ledger

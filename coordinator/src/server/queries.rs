@@ -81,6 +81,7 @@ fn job_status(state: &State, id: JobId, job: &JobFacts, progress: JobProgress, n
         age_ms: now_ms.saturating_sub(job.submitted_ms),
         outvoted: job.notes.outvoted.iter().map(|worker| state.name_of(worker)).collect(),
         question: Some(job.is_question),
+        rates: Vec::new(),
     }
 }
 
@@ -100,6 +101,8 @@ pub(super) fn worker(state: &State, id: NodeId, live: LiveUnits<'_>) -> Option<W
         liveness: Liveness::Standby,
         draining: state.setting(&ClusterSetting::Drained(id)) == ON,
         leases: 0,
+        load: None,
+        rates: Vec::new(),
         faulty_units: faulty_units(state, id, live),
         ballots: standing.ballots,
         dissents: standing.dissents,

@@ -23,7 +23,10 @@ use wire::{
     history::refusal_from_sentence,
     identity::NodeId,
     ids::TaskId,
-    limits::{FRAME_BYTES_MAX, INLINE_OUTCOME_BYTES_MAX, PEER_QUEUE_MAX, TEXT_BYTES_MAX},
+    limits::{
+        FRAME_BYTES_MAX, INLINE_OUTCOME_BYTES_MAX, PEER_QUEUE_MAX, REPLICA_DETAILS_MAX, TEXT_BYTES_MAX,
+    },
+    load::ReplicaDetail,
     message::{BlobName, BlobReply, BlobRequest, CoordinatorMessage, WorkerIntroduction, WorkerMessage},
     refusal::Refusal,
 };
@@ -190,13 +193,18 @@ fn validate(
             };
             ValidatedMessage::Failed { replica, refusal }
         }
-        WorkerMessage::Heartbeat { in_progress, draining, mut stderr } => {
+        WorkerMessage::Heartbeat { in_progress, draining, mut stderr, mut load, mut details } => {
             for run in &mut stderr {
                 let text = &run.text[..run.text.floor_char_boundary(TEXT_BYTES_MAX)];
                 // The text is printed on terminals.
                 run.text = text.replace(|character: char| character.is_control() && character != '\n', " ");
             }
-            ValidatedMessage::Heartbeat { in_progress, draining, stderr }
+            if let Some(load) = &mut load {
+                load.bound();
+            }
+            details.truncate(REPLICA_DETAILS_MAX);
+            details.iter_mut().for_each(ReplicaDetail::bound);
+            ValidatedMessage::Heartbeat { in_progress, draining, stderr, load, details }
         }
         WorkerMessage::Corrected { replica, digest } => ValidatedMessage::Corrected { replica, digest },
         WorkerMessage::Goodbye => return Ok(None),

@@ -29,7 +29,8 @@ async fn results_are_finalised_in_place_unless_another_job_replaced_them() {
     let (job, _, stream) = client.run(text, None, |_| {}).await.expect("a result");
     let source = ResultSource { client: &client, job, plan: &plan, file: None, with_outputs: true };
     let certificate = client.certificate(job, true).await;
-    let early = collect(source, stream, certificate, &folder, JobPhase::Decided).await.expect("written");
+    let early =
+        collect(source, stream, Some(certificate), &folder, JobPhase::Decided).await.expect("written");
     fs::write(folder.join(BALLOTS_FILE), "old").expect("writable");
     let (stream, certificate) = client
         .result_and_certificate(job, Some(plan.clone()), ResultTiming::Now, BallotFiles::All)
@@ -76,8 +77,9 @@ async fn results_written_during_a_job_match_results_written_after_it() {
         let folder = root.path().join(format!("{wanted:?}"));
         let source =
             ResultSource { client: &client, job, plan: &plan, file: Some(&lines), with_outputs: true };
-        let written =
-            collect(source, stream, Ok(certificate), &folder, JobPhase::Decided).await.expect("written");
+        let written = collect(source, stream, Some(Ok(certificate)), &folder, JobPhase::Decided)
+            .await
+            .expect("written");
         assert_eq!(written.report.accepted, 9_000);
         let certificate = File::open(folder.join(CERTIFICATE_FILE)).expect("a certificate");
         let found = verify(std::io::BufReader::new(certificate), &[]).expect("the certificate verifies");

@@ -27,12 +27,13 @@ use wire::{
         ClientStatus, EngineStanding, JobProgress, JobStatus, Liveness, MemberStatus, QuarantineStatus,
         ResultsUsage, WorkerStatus,
     },
+    timeline::TimelineQuery,
     token::{Credential, Grant, Role, Token},
     topology::CoreTopology,
     unit::{Unit, VotedJob, VotingHour, WorkerActivity},
 };
 
-use super::{coordinator, generations, peers, records, screenings, worker};
+use super::{coordinator, generations, live_work, peers, records, screenings, worker};
 
 #[must_use]
 pub fn token(role: Role) -> Token {
@@ -96,6 +97,8 @@ pub fn worker_messages() -> Vec<WorkerMessage> {
         WorkerMessage::Heartbeat {
             draining: false,
             stderr: Vec::new(),
+            load: Some(live_work::load()),
+            details: live_work::details(),
             in_progress: vec![(replica, 500), (replica, 1000)],
         },
         WorkerMessage::Corrected { replica, digest: Digest([4; 32]) },
@@ -222,6 +225,10 @@ pub fn requests() -> Vec<Request> {
             scope: ChangeScope::Watch { deletions_from: Some(7) },
         },
         Request::Submission(JobId([3; 16])),
+        Request::Timeline(TimelineQuery { span_ms: 60_000, job: Some(JobId([3; 16])), worker: None }),
+        Request::Replicas { job: JobId([3; 16]), task: 7 },
+        Request::Work(JobId([3; 16])),
+        Request::Outline(JobId([3; 16])),
         Request::OpenVotes(JobId([3; 16])),
         Request::Verdicts { job: JobId([3; 16]), after_entries: 7, awaited: true },
         Request::Outcomes { job: JobId([3; 16]), digests: vec![Digest([4; 32])], awaited: true },
@@ -288,6 +295,7 @@ pub fn responses() -> Vec<Response> {
     let job = JobId([1; 16]);
     let progress = JobProgress { waiting: Some("for a worker".to_owned()), ..JobProgress::starting() };
     let status = JobStatus {
+        rates: live_work::rates(),
         question: Some(false),
         conclusion: Some(job::plan::unknown_conclusion("the value was removed")),
         outvoted: Vec::new(),
@@ -298,6 +306,8 @@ pub fn responses() -> Vec<Response> {
         age_ms: 5,
     };
     let worker = WorkerStatus {
+        load: Some(live_work::load()),
+        rates: live_work::rates(),
         faulty_units: screenings::unit_statuses(),
         draining: false,
         worker: NodeId([3; 32]),
@@ -357,6 +367,7 @@ pub fn responses() -> Vec<Response> {
         Response::Job { submitted_bytes: 9, file_bytes: Some(7) },
         Response::Context { length_bytes: 9 },
         Response::MissingPieces(vec![Digest([6; 32])]),
+        Response::View { length_bytes: 9 },
         Response::OpenVotes(vec![open_vote()]),
         Response::Verdicts { length_bytes: 40 },
         Response::Outcome { length_bytes: 40 },

@@ -2,6 +2,7 @@
 
 pub mod digit_files;
 mod generations;
+pub mod live_work;
 pub mod messages;
 pub mod participants;
 pub mod peers;

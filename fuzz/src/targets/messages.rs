@@ -5,10 +5,12 @@ use wire::{
     codec,
     group::{GroupResponse, LeaderStatus},
     identity::SecretKey,
+    job_work::JobWork,
     limits::FRAME_BYTES_MAX,
     message::{BlobReply, CoordinatorMessage, Hello, Request, Response, Welcome, WorkerMessage},
     participant::WriteBatch,
     shards::PrefixUpdate,
+    timeline::TimelineView,
 };
 
 use super::{FuzzResult, FuzzTarget, ROUND_TRIP, classify, encoded_both_ways, message, refused, seeds};
@@ -85,6 +87,18 @@ pub(super) const PREFIX_UPDATES: FuzzTarget = FuzzTarget {
     name: "prefix_updates",
     read: |bytes| classify(&message::<PrefixUpdate>("update", bytes)),
     seeds: || encoded_both_ways(&[seeds::participants::update()]),
+    memory: ROUND_TRIP,
+};
+pub(super) const TIMELINES: FuzzTarget = FuzzTarget {
+    name: "timelines",
+    read: |bytes| classify(&message::<TimelineView>("timeline", bytes)),
+    seeds: || encoded_both_ways(&[seeds::live_work::timeline()]),
+    memory: ROUND_TRIP,
+};
+pub(super) const JOB_WORK: FuzzTarget = FuzzTarget {
+    name: "job_work",
+    read: |bytes| classify(&message::<JobWork>("work of a job", bytes)),
+    seeds: || encoded_both_ways(&[seeds::live_work::job_work()]),
     memory: ROUND_TRIP,
 };
 

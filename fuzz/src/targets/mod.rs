@@ -32,6 +32,8 @@ pub const ALL: &[FuzzTarget] = &[
     messages::GROUP_RESPONSES,
     messages::WRITE_BATCHES,
     messages::PREFIX_UPDATES,
+    messages::TIMELINES,
+    messages::JOB_WORK,
     peers::REPORTS,
     peers::ORDERS,
     peers::GOSSIP,

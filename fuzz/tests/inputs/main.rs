@@ -66,6 +66,8 @@ no_input_breaks! {
     the_decoder_of_group_responses: "group_responses",
     the_decoder_of_write_batches: "write_batches",
     the_decoder_of_prefix_updates: "prefix_updates",
+    the_decoder_of_timelines: "timelines",
+    the_decoder_of_the_work_of_jobs: "job_work",
     the_decoder_of_peer_reports: "peer_reports",
     the_decoder_of_peer_orders: "peer_orders",
     the_decoder_of_gossip: "gossip",

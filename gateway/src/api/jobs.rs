@@ -10,7 +10,7 @@ use axum::{
     response::{IntoResponse, Response, sse::Event},
 };
 use checker::memory::{self, ClusterKind};
-use client::{digit_list, exit::CommandError, nonce::nonce, ready_made};
+use client::{digit_list, exit::CommandError, nonce::nonce, ready_made, results_folder::VALUE_FILE};
 use futures_util::stream;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -25,10 +25,10 @@ use wire::{
 
 use super::state::{ApiResult, ApiState};
 use crate::{
-    cluster::ClusterHandle,
+    cluster::{ClusterHandle, JobScope},
     http::{auth::User, error::ApiError, events::event_stream},
     request::{conditions, sent_job::SentJob},
-    results::FILES,
+    results::{FILES, ResultDepth},
 };
 
 /// How often a followed job is polled.
@@ -56,7 +56,7 @@ pub(super) async fn list(
     State(shared): State<ApiState>,
     Query(filter): Query<Filter>,
 ) -> ApiResult<Json<Vec<JobStatus>>> {
-    let view = shared.cluster.view().await?;
+    let view = shared.cluster.view(JobScope::All).await?;
     let matches_filter = |job: &&JobStatus| {
         filter.name.as_ref().is_none_or(|name| *name == job.name)
             && filter.state.is_none_or(|state| state == job.progress.state)
@@ -118,7 +118,11 @@ pub(super) async fn one(
     // A coordinator may list a finished job without its conclusion.
     if status.conclusion.is_none() && progress.state.is_over() && progress.tasks <= CONCLUDED_TASKS_MAX {
         let client = shared.cluster.reader().await?;
-        let fetched = tokio::time::timeout(CONCLUSION_TIMEOUT, shared.results.of(&client, status.job)).await;
+        let fetched = tokio::time::timeout(
+            CONCLUSION_TIMEOUT,
+            shared.results.of(&client, &status, ResultDepth::Outline),
+        )
+        .await;
         status.conclusion = fetched.ok().and_then(Result::ok).map(|result| result.conclusion);
     }
     Ok(Json(status))
@@ -146,9 +150,13 @@ async fn next_event(mut followed: JobEventStream) -> Option<(Result<Event, axum:
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         // Send nothing while no coordinator responds.
-        let Ok(view) = followed.cluster.current_view().await else { continue };
-        let now = view.jobs.iter().find(|status| status.job == followed.status.job);
-        if let Some(now) = now.filter(|now| now.progress != followed.status.progress) {
+        let job = followed.status.job;
+        let view = match followed.cluster.current_view(JobScope::Recent).await {
+            Ok(view) if view.job(job).is_none() => followed.cluster.current_view(JobScope::All).await,
+            recent => recent,
+        };
+        let Ok(view) = view else { continue };
+        if let Some(now) = view.job(job).filter(|now| now.progress != followed.status.progress) {
             followed.status = now.clone();
             followed.is_sent = false;
         }
@@ -186,7 +194,8 @@ pub(super) async fn file(
         let error = format!("there is no file `{file}`; there are {}, {JOB_FILE}", FILES.join(", "));
         return Err(ApiError::new(StatusCode::NOT_FOUND, error));
     }
-    let path = shared.results.of_finished(&shared.cluster, &job).await?.folder.join(&file);
+    let depth = if file == VALUE_FILE { ResultDepth::Outline } else { ResultDepth::Whole };
+    let path = shared.results.of_finished(&shared.cluster, &job, depth).await?.folder.join(&file);
     if !path.exists() {
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("the job `{job}` has no {file}")));
     }

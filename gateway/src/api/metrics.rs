@@ -321,7 +321,7 @@ fn verdict_label(verdict: Option<UnitVerdict>) -> String {
     verdict.map_or_else(|| "verdict=\"unscreened\"".to_owned(), |verdict| format!("verdict=\"{verdict}\""))
 }
 
-fn worker_labels(worker: NodeId, name: &str) -> String {
+pub(super) fn worker_labels(worker: NodeId, name: &str) -> String {
     format!("worker=\"{}\",name=\"{}\"", worker.short(), escaped(name))
 }
 

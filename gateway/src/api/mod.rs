@@ -5,8 +5,10 @@ mod ask;
 mod findings;
 pub(crate) mod inspection;
 mod jobs;
+mod load_metrics;
 mod metrics;
 mod openapi;
+mod paging;
 mod participants;
 mod peer_metrics;
 mod questions;
@@ -21,6 +23,7 @@ pub(crate) mod state;
 mod status;
 mod units;
 mod values;
+mod views;
 
 /// A JSON object whose fields the OpenAPI document does not describe.
 type AnyObject = serde_json::Map<String, serde_json::Value>;

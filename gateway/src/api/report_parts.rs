@@ -1,7 +1,7 @@
 //! Serves a finished job's report in parts: a summary, pages of its tasks and of its ballots, and single tasks. No
 //! part grows with workers times tasks.
 
-use std::{cmp::Reverse, collections::BTreeMap, io, sync::Arc};
+use std::{collections::BTreeMap, io, sync::Arc};
 
 use axum::{
     Json,
@@ -10,58 +10,29 @@ use axum::{
 };
 use record::report::TaskReport;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use transport::task;
-use wire::conclusion::Conclusion;
+use wire::{conclusion::Conclusion, job_work::JobSubject};
 
-use super::AnyObject;
+use super::{
+    AnyObject,
+    paging::{PageQuery, RowPage, natural_order, unknown},
+};
 use crate::{
     cluster::ClusterHandle,
     http::error::ApiError,
     results::{
-        FILES, ResultCache,
+        ResultCache, ResultDepth,
         report_index::{BallotKind, IndexedTask, ReportIndex, TASKS_INDEXED_MAX},
         screening::ScreeningSummary,
     },
 };
 
-const PAGE_ROWS_DEFAULT: usize = 25;
-const PAGE_ROWS_MAX: usize = 200;
 /// The maximum number of ballots in the row of a task.
 const ROW_BALLOTS_MAX: usize = 12;
 /// The maximum number of tasks in each list of the summary.
 const TASKS_NAMED_MAX: usize = 4;
-
-/// The query parameters of a page of tasks or ballots.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct PageQuery {
-    /// The rows to skip.
-    #[serde(default)]
-    offset: usize,
-    /// The rows to send: 25 by default, at most 200.
-    limit: Option<usize>,
-    /// A column, with `-` before it for descending order. Tasks have task, computes, verdict, votes and took. Ballots
-    /// have worker, operator, engine, formula, task and says.
-    #[serde(default)]
-    sort: String,
-    /// Only for tasks: `disputed` or `not accepted`.
-    #[serde(default)]
-    show: String,
-    /// Only for tasks: text in a task's summary, verdict, reason or voters.
-    #[serde(default)]
-    search: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "{Row}Page")]
-pub(crate) struct RowPage<Row> {
-    total: usize,
-    /// The rows that `show` and `search` leave.
-    matching: usize,
-    rows: Vec<Row>,
-}
 
 /// A task with a few of its ballots.
 #[derive(Serialize, JsonSchema)]
@@ -96,6 +67,7 @@ pub(crate) struct BallotRow {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct JobSummary {
     conclusion: Conclusion,
+    subject: JobSubject,
     /// Which workers could be wrong together.
     worth: String,
     tasks: u64,
@@ -116,58 +88,8 @@ pub(crate) struct JobSummary {
     other_report_fields: AnyObject,
 }
 
-impl PageQuery {
-    fn sort_column(&self) -> &str {
-        self.sort.strip_prefix('-').unwrap_or(&self.sort)
-    }
-
-    /// Sorts in the direction that was asked for. Equal rows stay in their order.
-    fn sort_rows<T, K: Ord>(&self, rows: &mut [T], key: impl Fn(&T) -> K) {
-        if self.sort.starts_with('-') {
-            rows.sort_by_cached_key(|row| Reverse(key(row)));
-        } else {
-            rows.sort_by_cached_key(key);
-        }
-    }
-
-    /// Returns the requested page of the `matching` rows, which were chosen from `total`.
-    fn page<T, Row>(
-        &self,
-        total: usize,
-        matching: &[T],
-        row: impl Fn(&T) -> Row,
-    ) -> Result<RowPage<Row>, ApiError> {
-        let limit = self.limit.unwrap_or(PAGE_ROWS_DEFAULT);
-        if limit > PAGE_ROWS_MAX {
-            let error = format!(
-                "a page has at most {PAGE_ROWS_MAX} rows, not {limit}; ask for the others with `offset`"
-            );
-            return Err(ApiError::new(StatusCode::BAD_REQUEST, error));
-        }
-        let rows = matching.iter().skip(self.offset).take(limit).map(row).collect();
-        Ok(RowPage { total, matching: matching.len(), rows })
-    }
-}
-
-fn unknown(parameter: &str, value: &str, known: &str) -> ApiError {
-    ApiError::new(StatusCode::BAD_REQUEST, format!("`{parameter}` cannot be `{value}`; it takes {known}"))
-}
-
 fn unreadable(error: &io::Error) -> ApiError {
     ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("the cached report cannot be read: {error}"))
-}
-
-/// Returns a key that sorts texts without regard to case, and the numbers in them by value.
-fn natural_order(text: &str) -> Vec<u8> {
-    let text = text.to_lowercase();
-    let mut key = Vec::new();
-    for run in text.as_bytes().chunk_by(|one, other| one.is_ascii_digit() == other.is_ascii_digit()) {
-        if run[0].is_ascii_digit() {
-            key.extend([b'0', u8::try_from(run.len()).unwrap_or(u8::MAX)]);
-        }
-        key.extend(run);
-    }
-    key
 }
 
 /// Returns the sort key of each kind of ballot.
@@ -193,10 +115,15 @@ async fn with_index<T: Send + 'static>(
     cluster: &Arc<ClusterHandle>,
     results: &ResultCache,
     job: &str,
+    depth: ResultDepth,
     read: impl FnOnce(&ReportIndex) -> Result<T, ApiError> + Send + 'static,
 ) -> Result<Json<T>, ApiError> {
-    let index =
-        results.of_finished(cluster, job).await?.report_index().await.map_err(|error| unreadable(&error))?;
+    let index = results
+        .of_finished(cluster, job, depth)
+        .await?
+        .report_index()
+        .await
+        .map_err(|error| unreadable(&error))?;
     if index.head.tasks > TASKS_INDEXED_MAX {
         let error = format!(
             "the job `{job}` has {} tasks, and at most {TASKS_INDEXED_MAX} are listed; report.json has them all",
@@ -213,7 +140,7 @@ pub(crate) async fn summary(
     State(results): State<Arc<ResultCache>>,
     Path(job): Path<String>,
 ) -> Result<Json<JobSummary>, ApiError> {
-    let result = results.of_finished(&cluster, &job).await?;
+    let result = results.of_finished(&cluster, &job, ResultDepth::Outline).await?;
     let index = result.report_index().await.map_err(|error| unreadable(&error))?;
     let mut head = index.head.clone();
     for dissenter in &mut head.dissenters {
@@ -237,10 +164,11 @@ pub(crate) async fn summary(
     };
     other_report_fields.retain(|name, _| !matches!(&**name, "verdicts" | "worth" | "tasks"));
     Ok(Json(JobSummary {
+        files: result.files(head.tasks),
         conclusion: result.conclusion,
+        subject: result.subject,
         worth: head.worth,
         tasks: head.tasks,
-        files: FILES.into_iter().filter(|file| result.folder.join(file).exists()).collect(),
         lists_tasks: head.tasks <= TASKS_INDEXED_MAX,
         voters: voters.into_values().cloned().collect(),
         first_with_reason: first_tasks(|task| {
@@ -271,7 +199,8 @@ pub(crate) async fn tasks(
     Path(job): Path<String>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<RowPage<TaskRow>>, ApiError> {
-    with_index(&cluster, &results, &job, move |index| page_of_tasks(index, &query)).await
+    with_index(&cluster, &results, &job, ResultDepth::Outline, move |index| page_of_tasks(index, &query))
+        .await
 }
 
 fn page_of_tasks(index: &ReportIndex, query: &PageQuery) -> Result<RowPage<TaskRow>, ApiError> {
@@ -322,7 +251,7 @@ pub(crate) async fn one_task(
             .ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("task {number} has no verdict")))?;
         index.whole_task(task).map_err(|error| unreadable(&error))
     };
-    with_index(&cluster, &results, &job, read).await
+    with_index(&cluster, &results, &job, ResultDepth::Whole, read).await
 }
 
 pub(crate) async fn ballots(
@@ -331,7 +260,8 @@ pub(crate) async fn ballots(
     Path(job): Path<String>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<RowPage<BallotRow>>, ApiError> {
-    with_index(&cluster, &results, &job, move |index| page_of_ballots(index, &query)).await
+    with_index(&cluster, &results, &job, ResultDepth::Outline, move |index| page_of_ballots(index, &query))
+        .await
 }
 
 fn page_of_ballots(index: &ReportIndex, query: &PageQuery) -> Result<RowPage<BallotRow>, ApiError> {

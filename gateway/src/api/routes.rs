@@ -20,7 +20,7 @@ use super::{
     },
     participants, report_parts, request_bodies, runs, shards, staleness,
     state::{ApiResult, ApiState},
-    status, units, values,
+    status, units, values, views,
 };
 use crate::{
     http::{
@@ -74,6 +74,12 @@ fn operations() -> Vec<ApiOperation> {
         ApiOperation::new(Method::GET, "/api/v1/jobs/{job}/open-votes", jobs::open_votes)
             .named("listOpenVotes", "The ballots of up to four of a job's undecided tasks, disputed ones first")
             .answers("The votes; none once the job is over"),
+        ApiOperation::new(Method::GET, "/api/v1/jobs/{job}/work", views::work::of_job)
+            .named("getJobWork", "An open job's statements, the strip of its search, and the phases of its replicas")
+            .answers("The work, a second old at most"),
+        ApiOperation::new(Method::GET, "/api/v1/jobs/{job}/replicas/{task}", views::work::replicas)
+            .named("listReplicas", "The replicas of a task that the timeline has")
+            .answers("The replicas"),
         ApiOperation::new(Method::GET, "/api/v1/jobs/{job}/runs", runs::page)
             .named("listRuns", "The runs of a job's program in order, also while the job is open")
             .answers("The page; it is empty if the first run stays open for some seconds"),
@@ -163,6 +169,24 @@ fn operations() -> Vec<ApiOperation> {
             .named("writeOwnedValues", "Change keys of the participant's shard")
             .takes(request_bodies::typed::<UnsignedBatch>)
             .answers("Every write that is not listed as refused was agreed"),
+        ApiOperation::new(Method::GET, "/api/v1/overview", views::overview::overview)
+            .named("getOverview", "What needs attention, what runs, and how busy the workers are")
+            .answers("The counts, with the first few jobs and workers of each"),
+        ApiOperation::new(Method::GET, "/api/v1/timeline", views::work::timeline)
+            .named("getTimeline", "Who has computed which replica in the last minutes")
+            .answers("The lanes, and for a large cluster the sums"),
+        ApiOperation::new(Method::GET, "/api/v1/load", views::workers::cells)
+            .named("listLoads", "The name, condition and busy share of every worker")
+            .answers("The workers, those in trouble first"),
+        ApiOperation::new(Method::GET, "/api/v1/rows/jobs", views::jobs::rows)
+            .named("listJobRows", "A page of the jobs, without answered questions; by default the newest come first")
+            .answers("The page"),
+        ApiOperation::new(Method::GET, "/api/v1/rows/workers", views::workers::rows)
+            .named("listWorkerRows", "A page of the workers; by default those in trouble come first")
+            .answers("The page"),
+        ApiOperation::new(Method::GET, "/api/v1/rows/values", views::values::rows)
+            .named("listValueRows", "A page of the agreed values")
+            .answers("The page"),
         ApiOperation::new(Method::GET, "/api/v1/counts", status::counts)
             .named("listCounts", "What was counted in the last hour, every ten seconds and now")
             .answers("The counts, the oldest first"),

@@ -18,7 +18,8 @@ const CURRENT_HEADER: &str = "quorate-current";
 /// The routes that read nothing from the cluster.
 const LOCAL_PATHS: [&str; 2] = ["/api/v1/ready-made", "/api/v1/openapi.json"];
 /// The routes below these paths are answered only by a leader.
-const LEADER_PATHS: [&str; 3] = ["/api/v1/values", "/api/v1/shards", "/api/v1/participant"];
+const LEADER_PATHS: [&str; 4] =
+    ["/api/v1/rows/values", "/api/v1/values", "/api/v1/shards", "/api/v1/participant"];
 
 pub(super) async fn mark_stale(
     State(cluster): State<Arc<ClusterHandle>>,

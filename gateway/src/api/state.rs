@@ -3,12 +3,17 @@
 use std::sync::Arc;
 
 use axum::extract::FromRef;
+use wire::{
+    ids::JobId,
+    job_work::JobWork,
+    timeline::{TimelineQuery, TimelineView},
+};
 
 use super::{inspection::Inspector, questions::QuestionLimiter};
 use crate::{
     cluster::{
-        ClusterHandle, counts::ActivityHistory, prefixes::PrefixMirrors, units::FleetCache,
-        votes::RecentVotes,
+        ClusterHandle, counts::ActivityHistory, prefixes::PrefixMirrors, shared_answers::SharedAnswers,
+        units::FleetCache, votes::RecentVotes,
     },
     http::{auth::GatewayAuth, error::ApiError},
     results::{ResultCache, run_feeds::RunFeeds},
@@ -23,6 +28,8 @@ pub(crate) struct ApiState {
     pub(crate) counts: Arc<ActivityHistory>,
     pub(crate) votes: Arc<RecentVotes>,
     pub(crate) fleet: Arc<FleetCache>,
+    pub(crate) timelines: Arc<SharedAnswers<TimelineQuery, TimelineView>>,
+    pub(crate) job_work: Arc<SharedAnswers<JobId, Option<JobWork>>>,
     pub(crate) prefixes: Arc<PrefixMirrors>,
     pub(crate) questions: Arc<QuestionLimiter>,
     pub(crate) inspector: Arc<Inspector>,

@@ -20,13 +20,14 @@ use wire::{
 };
 
 use super::{
-    AnyObject,
+    AnyObject, load_metrics,
     metrics::{self, ExtraMetrics},
     peer_metrics, shard_metrics,
     state::{ApiResult, ApiState},
 };
 use crate::{
     cluster::{
+        JobScope,
         counts::ActivitySample,
         outage::OutageReport,
         outage_watch::{ClusterReading, unavailable},
@@ -39,7 +40,7 @@ use crate::{
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn ready(State(shared): State<ApiState>) -> ApiResult<&'static str> {
-    let view = tokio::time::timeout(READY_TIMEOUT, shared.cluster.read()).await;
+    let view = tokio::time::timeout(READY_TIMEOUT, shared.cluster.read(JobScope::Recent)).await;
     let timed_out = |_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the coordinator does not answer");
     match view.map_err(timed_out)?? {
         ClusterReading::Current(_) => Ok("ready\n"),
@@ -62,7 +63,7 @@ pub(super) async fn metrics(State(shared): State<ApiState>) -> ApiResult<Respons
 }
 
 async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
-    let view = shared.cluster.current_view().await?;
+    let view = shared.cluster.current_view(JobScope::All).await?;
     let client = shared.cluster.client().await?;
     let began = Instant::now();
     let entries = client.ledger_entry(None).await.ok().map(|(_, proven)| proven.path.position + 1);
@@ -75,6 +76,7 @@ async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
     let fleet = shared.fleet.recent(&shared.cluster).await.ok();
     Ok(metrics::text(&view, &rest)
         + &metrics::warnings_text(&view.health.warnings(), false)
+        + &load_metrics::text(&view)
         + &peer_metrics::text(&view.peers)
         + &shard_metrics::text(&client.shards(None).await.unwrap_or_default())
         + &metrics::units_text(fleet.as_deref())
@@ -133,28 +135,28 @@ pub(super) async fn counts(
     State(shared): State<ApiState>,
     Query(CountsQuery { limit }): Query<CountsQuery>,
 ) -> ApiResult<Json<Vec<ActivitySample>>> {
-    let mut samples = shared.counts.samples(&*shared.cluster.view().await?);
+    let mut samples = shared.counts.samples(&*shared.cluster.view(JobScope::All).await?);
     Ok(Json(samples.split_off(limit.map_or(0, |limit| samples.len().saturating_sub(limit)))))
 }
 
 pub(super) async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<RecentVote>>> {
-    let view = shared.cluster.view().await?;
+    let view = shared.cluster.view(JobScope::Recent).await?;
     let client = shared.cluster.reader().await?;
     Ok(Json(shared.votes.latest(&client, &view).await?))
 }
 
 pub(super) async fn workers(State(shared): State<ApiState>) -> ApiResult<Json<Vec<WorkerStatus>>> {
-    Ok(Json(shared.cluster.view().await?.workers.clone()))
+    Ok(Json(shared.cluster.view(JobScope::Recent).await?.workers.clone()))
 }
 
 pub(super) async fn members(State(shared): State<ApiState>) -> ApiResult<Json<Vec<MemberStatus>>> {
-    Ok(Json(shared.cluster.view().await?.members.clone()))
+    Ok(Json(shared.cluster.view(JobScope::Recent).await?.members.clone()))
 }
 
 pub(super) async fn peers(State(shared): State<ApiState>) -> ApiResult<Json<Vec<PeerRow>>> {
-    Ok(Json(match shared.cluster.read().await? {
+    Ok(Json(match shared.cluster.read(JobScope::Recent).await? {
         ClusterReading::Outage(outage) if !outage.view.peers.is_empty() => outage.view.peers.clone(),
-        _ => shared.cluster.view().await?.peers.clone(),
+        _ => shared.cluster.view(JobScope::Recent).await?.peers.clone(),
     }))
 }
 
@@ -165,7 +167,7 @@ pub(super) struct OutageAnswer {
 }
 
 pub(super) async fn outage(State(shared): State<ApiState>) -> ApiResult<Json<OutageAnswer>> {
-    let outage = match shared.cluster.read().await? {
+    let outage = match shared.cluster.read(JobScope::Recent).await? {
         ClusterReading::Current(_) => None,
         ClusterReading::Outage(outage) => Some(outage.report.clone()),
     };
@@ -180,9 +182,13 @@ pub(super) struct HealthWarning {
 }
 
 pub(super) async fn warnings(State(shared): State<ApiState>) -> ApiResult<Json<Vec<HealthWarning>>> {
-    let warnings = match shared.cluster.read().await? {
+    current_warnings(&shared).await.map(Json)
+}
+
+pub(super) async fn current_warnings(shared: &ApiState) -> ApiResult<Vec<HealthWarning>> {
+    let warnings = match shared.cluster.read(JobScope::Recent).await? {
         ClusterReading::Current(view) => view.health.warnings(),
         ClusterReading::Outage(outage) => outage.warnings(),
     };
-    Ok(Json(warnings.into_iter().map(|(title, details)| HealthWarning { title, details }).collect()))
+    Ok(warnings.into_iter().map(|(title, details)| HealthWarning { title, details }).collect())
 }

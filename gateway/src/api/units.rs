@@ -18,7 +18,10 @@ use wire::{
 };
 
 use super::state::{ApiResult, ApiState};
-use crate::{cluster::units::FleetUnits, http::error::ApiError};
+use crate::{
+    cluster::{JobScope, units::FleetUnits},
+    http::error::ApiError,
+};
 
 pub(super) async fn fleet(State(shared): State<ApiState>) -> ApiResult<Json<Arc<FleetUnits>>> {
     Ok(Json(shared.fleet.recent(&shared.cluster).await?))
@@ -41,7 +44,7 @@ pub(super) async fn worker(
     Path(text): Path<String>,
 ) -> ApiResult<Json<WorkerAnswer>> {
     let client = shared.cluster.reader().await?;
-    let view = shared.cluster.view().await?;
+    let view = shared.cluster.view(JobScope::Recent).await?;
     let worker = match find_worker(&view.workers, &text) {
         Ok(worker) => worker.clone(),
         // The view may lack a worker that has just joined.
@@ -63,7 +66,7 @@ pub(super) async fn worker(
 
 /// Finds a worker by its key, its name, or the beginning of its key. Workers choose their names, so a name never
 /// hides a whole key, and a text that fits several workers is refused.
-fn find_worker<'w>(workers: &'w [WorkerStatus], text: &str) -> ApiResult<&'w WorkerStatus> {
+pub(super) fn find_worker<'w>(workers: &'w [WorkerStatus], text: &str) -> ApiResult<&'w WorkerStatus> {
     let key = NodeId::from_hex(text);
     if let Some(worker) = workers.iter().find(|worker| Some(worker.worker) == key) {
         return Ok(worker);

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use wire::status::Liveness;
 
-use crate::cluster::{ClusterHandle, ClusterView};
+use crate::cluster::{ClusterHandle, ClusterView, JobScope};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 /// One hour of samples.
@@ -51,7 +51,7 @@ impl ActivityHistory {
     /// Takes samples forever.
     pub(crate) async fn run(&self, cluster: &Arc<ClusterHandle>) {
         loop {
-            if let Ok(view) = cluster.current_view().await {
+            if let Ok(view) = cluster.current_view(JobScope::All).await {
                 let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
                 if counts.len() == SAMPLES_MAX {
                     counts.pop_front();

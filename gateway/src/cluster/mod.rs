@@ -4,6 +4,7 @@ pub(crate) mod counts;
 pub(crate) mod outage;
 pub(crate) mod outage_watch;
 pub(crate) mod prefixes;
+pub(crate) mod shared_answers;
 pub(crate) mod units;
 mod view;
 pub(crate) mod votes;
@@ -20,7 +21,7 @@ use transport::{CloseCode, task};
 use wire::{ids::JobId, refusal::RefusalCode, status::JobStatus};
 
 use self::outage::ClusterOutage;
-pub(crate) use self::view::ClusterView;
+pub(crate) use self::view::{ClusterView, JobScope};
 use crate::http::error::ApiError;
 
 /// A cached view is fresh for this long, so any number of viewers cause one request to the coordinator.
@@ -40,12 +41,19 @@ pub(crate) struct ClusterHandle {
     runs: Mutex<Option<Arc<Client>>>,
     shards: Mutex<Option<Arc<Client>>>,
     heartbeats: Mutex<Option<Arc<Client>>>,
-    cache: RwLock<ViewCache>,
-    /// Allows only one refresh at a time.
-    refresh_lock: Mutex<()>,
+    recent_view: ViewSlot,
+    whole_view: ViewSlot,
     outage: watch::Sender<Option<Arc<ClusterOutage>>>,
     /// As the leader last listed them.
     member_addresses: watch::Sender<Vec<String>>,
+}
+
+/// Holds the view of one [`JobScope`].
+#[derive(Default)]
+struct ViewSlot {
+    cache: RwLock<ViewCache>,
+    /// Allows only one refresh at a time.
+    refresh_lock: Mutex<()>,
 }
 
 /// The cached view, and the time of the last invalidation. A refresh that began before that time is not
@@ -54,6 +62,8 @@ pub(crate) struct ClusterHandle {
 struct ViewCache {
     cached: Option<CachedView>,
     invalidated: Option<Instant>,
+    /// The last view that was read, which outlasts errors and invalidations.
+    last: Option<Arc<ClusterView>>,
 }
 
 /// The result of one refresh. Errors are cached too.
@@ -73,8 +83,8 @@ impl ClusterHandle {
             runs: Mutex::default(),
             shards: Mutex::default(),
             heartbeats: Mutex::default(),
-            cache: RwLock::default(),
-            refresh_lock: Mutex::default(),
+            recent_view: ViewSlot::default(),
+            whole_view: ViewSlot::default(),
             outage: watch::Sender::default(),
             member_addresses: watch::Sender::default(),
         });
@@ -147,23 +157,41 @@ impl ClusterHandle {
     }
 
     /// Returns a recent view from the leader.
-    pub(crate) async fn current_view(self: &Arc<Self>) -> Result<Arc<ClusterView>, ApiError> {
-        match self.cached(STALE_AGE_MAX) {
+    pub(crate) async fn current_view(
+        self: &Arc<Self>,
+        scope: JobScope,
+    ) -> Result<Arc<ClusterView>, ApiError> {
+        match self.cached(scope, STALE_AGE_MAX) {
             Some(cached) if cached.view.is_ok() => {
                 if cached.at.elapsed() >= FRESH_FOR {
                     let cluster = Arc::clone(self);
-                    tokio::spawn(async move { cluster.refresh().await });
+                    tokio::spawn(async move { cluster.refresh(scope).await });
                 }
                 cached.view
             }
-            _ => self.refresh().await,
+            _ => self.refresh(scope).await,
+        }
+    }
+
+    /// Returns the last view with all jobs. The sampler of [`counts`] renews it.
+    pub(crate) fn last_whole_view(&self) -> Option<Arc<ClusterView>> {
+        self.whole_view.cache.read().unwrap_or_else(PoisonError::into_inner).last.clone()
+    }
+
+    fn slot(&self, scope: JobScope) -> &ViewSlot {
+        match scope {
+            JobScope::Recent => &self.recent_view,
+            JobScope::All => &self.whole_view,
         }
     }
 
     /// Invalidates the cache after the gateway has changed something in the cluster.
     pub(crate) fn invalidate(&self) {
-        *self.cache.write().unwrap_or_else(PoisonError::into_inner) =
-            ViewCache { cached: None, invalidated: Some(Instant::now()) };
+        for slot in [&self.recent_view, &self.whole_view] {
+            let mut cache = slot.cache.write().unwrap_or_else(PoisonError::into_inner);
+            cache.cached = None;
+            cache.invalidated = Some(Instant::now());
+        }
     }
 
     /// Invalidates the cache if it may list a question that was asked at `asked` and is now answered. The page would
@@ -174,28 +202,31 @@ impl ClusterHandle {
         }
     }
 
-    fn cached(&self, age_max: Duration) -> Option<CachedView> {
-        let cache = self.cache.read().unwrap_or_else(PoisonError::into_inner);
+    fn cached(&self, scope: JobScope, age_max: Duration) -> Option<CachedView> {
+        let cache = self.slot(scope).cache.read().unwrap_or_else(PoisonError::into_inner);
         cache.cached.as_ref().filter(|cached| cached.at.elapsed() < age_max).cloned()
     }
 
-    async fn refresh(&self) -> Result<Arc<ClusterView>, ApiError> {
+    async fn refresh(&self, scope: JobScope) -> Result<Arc<ClusterView>, ApiError> {
         // Concurrent callers wait here and then share the result.
-        let _one_at_a_time = self.refresh_lock.lock().await;
-        if let Some(cached) = self.cached(FRESH_FOR) {
+        let _one_at_a_time = self.slot(scope).refresh_lock.lock().await;
+        if let Some(cached) = self.cached(scope, FRESH_FOR) {
             return cached.view;
         }
         let began = Instant::now();
-        let view = Box::pin(self.fetch_view()).await.map(Arc::new);
-        let mut cache = self.cache.write().unwrap_or_else(PoisonError::into_inner);
+        let view = Box::pin(self.fetch_view(scope)).await.map(Arc::new);
+        let mut cache = self.slot(scope).cache.write().unwrap_or_else(PoisonError::into_inner);
+        if let Ok(view) = &view {
+            cache.last = Some(Arc::clone(view));
+        }
         if cache.invalidated.is_none_or(|changed| changed < began) {
             cache.cached = Some(CachedView { at: Instant::now(), view: view.clone() });
         }
         view
     }
 
-    async fn fetch_view(&self) -> Result<ClusterView, ApiError> {
-        Ok(ClusterView::fetch(&*self.client().await?).await?)
+    async fn fetch_view(&self, scope: JobScope) -> Result<ClusterView, ApiError> {
+        Ok(ClusterView::fetch(&*self.client().await?, scope).await?)
     }
 
     /// Finds a job by its name, its id or a prefix of its id. Of several jobs with the same name, returns the
@@ -205,7 +236,13 @@ impl ClusterHandle {
             return Ok(finished);
         }
         // Otherwise bypass the cache, which may lack a job that was just submitted.
-        let jobs = self.reader().await?.jobs().await?;
+        let reader = self.reader().await?;
+        if let Some(id) = JobId::from_hex(text)
+            && let Some(recent) = reader.recent_jobs().await?.into_iter().find(|job| job.job == id)
+        {
+            return Ok(recent);
+        }
+        let jobs = reader.jobs().await?;
         let named = jobs.iter().filter(|job| job.name == text).min_by_key(|job| job.age_ms);
         match named {
             Some(job) => Ok(job.clone()),
@@ -215,8 +252,9 @@ impl ClusterHandle {
 
     /// Like `job`, for a caller that needs only the id.
     pub(crate) async fn job_id(&self, text: &str) -> Result<JobId, ApiError> {
-        match self.cached_job(text) {
-            Some(job) => Ok(job.job),
+        let older = || Some(self.last_whole_view()?.job(JobId::from_hex(text)?)?.job);
+        match self.cached_job(text).map(|job| job.job).or_else(older) {
+            Some(job) => Ok(job),
             None => Ok(self.job(text).await?.job),
         }
     }
@@ -224,8 +262,8 @@ impl ClusterHandle {
     /// Finds a job in the cached view by its whole id. Listing 10,000 jobs anew takes about 100 ms.
     fn cached_job(&self, text: &str) -> Option<JobStatus> {
         let id = JobId::from_hex(text)?;
-        let view = self.cached(STALE_AGE_MAX)?.view.ok()?;
-        view.jobs.iter().find(|job| job.job == id).cloned()
+        let find = |scope| self.cached(scope, STALE_AGE_MAX)?.view.ok()?.job(id).cloned();
+        find(JobScope::Recent).or_else(|| find(JobScope::All))
     }
 
     /// Finds the job to stop. Unlike `job`, it fails if the name matches several running jobs.

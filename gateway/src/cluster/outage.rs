@@ -12,7 +12,7 @@ use serde::Serialize;
 use transport::address_list::udp_of;
 use wire::peer::{PeerRole, PeerStatus, RosterEntry};
 
-use super::view::ClusterView;
+use super::view::{ClusterView, JobScope};
 
 /// Why the gateway has no current state, and what it shows instead.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -61,7 +61,8 @@ pub(crate) struct ClusterOutage {
 impl ClusterOutage {
     /// Returns `None` if the survivor does not answer.
     pub(super) async fn ask(survivor: Arc<Client>) -> Option<Self> {
-        let (view, newest_entry_ms) = tokio::join!(ClusterView::fetch(&survivor), survivor.newest_entry_ms());
+        let (view, newest_entry_ms) =
+            tokio::join!(ClusterView::fetch(&survivor, JobScope::All), survivor.newest_entry_ms());
         let mut view = view.ok()?;
         let mut missing = Vec::new();
         for member in &mut view.members {

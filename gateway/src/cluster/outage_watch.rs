@@ -18,7 +18,7 @@ use wire::status::MemberStatus;
 use super::{
     ClusterHandle,
     outage::ClusterOutage,
-    view::{ClusterView, or_default},
+    view::{ClusterView, JobScope, or_default},
 };
 use crate::http::error::ApiError;
 
@@ -42,17 +42,17 @@ impl ClusterHandle {
     }
 
     /// Returns the current view, or the outage that prevents it.
-    pub(crate) async fn read(self: &Arc<Self>) -> Result<ClusterReading, ApiError> {
+    pub(crate) async fn read(self: &Arc<Self>, scope: JobScope) -> Result<ClusterReading, ApiError> {
         tokio::select! {
             biased;
             outage = self.until_outage(|_| true) => Ok(ClusterReading::Outage(outage)),
-            view = self.current_view() => view.map(ClusterReading::Current),
+            view = self.current_view(scope) => view.map(ClusterReading::Current),
         }
     }
 
     /// Returns the current view, or during an outage a survivor's.
-    pub(crate) async fn view(self: &Arc<Self>) -> Result<Arc<ClusterView>, ApiError> {
-        match self.read().await? {
+    pub(crate) async fn view(self: &Arc<Self>, scope: JobScope) -> Result<Arc<ClusterView>, ApiError> {
+        match self.read(scope).await? {
             ClusterReading::Current(view) => Ok(view),
             ClusterReading::Outage(outage) if outage.survivor.is_some() => Ok(Arc::clone(&outage.view)),
             ClusterReading::Outage(outage) => Err(unavailable(&outage)),

@@ -14,6 +14,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::Mutex;
 use wire::{
+    domain::Engine,
     identity::NodeId,
     refusal::Refusal,
     status::WorkerStatus,
@@ -41,6 +42,9 @@ pub(crate) struct UnitsOfWorker {
     #[schemars(with = "String")]
     pub(crate) worker: NodeId,
     pub(crate) name: String,
+    /// The engines, `cpu` or `gpu`, that are in quarantine with all their units.
+    #[schemars(with = "Vec<String>")]
+    pub(crate) quarantined_engines: Vec<Engine>,
     /// The records of the units that have made an error or are in quarantine, whatever their last verdict.
     pub(crate) faulty: Vec<UnitStatus>,
     /// The units without a fault whose last screening passed, such as `core 1`.
@@ -61,6 +65,7 @@ impl UnitsOfWorker {
         Self {
             worker,
             name,
+            quarantined_engines: Vec::new(),
             faulty: Vec::new(),
             pass: Vec::new(),
             unknown: Vec::new(),
@@ -84,10 +89,12 @@ impl UnitsOfWorker {
 impl FleetUnits {
     /// Groups `units` by worker. A worker that `workers` lacks is named by the beginning of its key.
     pub(crate) fn of(workers: &[WorkerStatus], units: Vec<UnitStatus>) -> Self {
-        let mut grouped: BTreeMap<_, _> = workers
-            .iter()
-            .map(|status| (status.worker, UnitsOfWorker::new(status.worker, status.name.clone())))
-            .collect();
+        let without_units = |status: &WorkerStatus| UnitsOfWorker {
+            quarantined_engines: status.quarantined_engines().collect(),
+            ..UnitsOfWorker::new(status.worker, status.name.clone())
+        };
+        let mut grouped: BTreeMap<_, _> =
+            workers.iter().map(|status| (status.worker, without_units(status))).collect();
         for status in units {
             let worker = status.worker;
             grouped.entry(worker).or_insert_with(|| UnitsOfWorker::new(worker, worker.short())).add(status);

@@ -7,8 +7,18 @@ use client::{
 };
 use wire::{
     health::Health,
+    ids::JobId,
     status::{JobStatus, MemberStatus, WorkerStatus},
 };
+
+/// The jobs that a view lists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum JobScope {
+    /// The open jobs and the last few hundred finished ones.
+    Recent,
+    /// Some thousands more, which cost the coordinator about 100 ms.
+    All,
+}
 
 /// The cluster's status at one moment.
 #[derive(Debug, Default)]
@@ -21,11 +31,21 @@ pub(crate) struct ClusterView {
 }
 
 impl ClusterView {
-    pub(super) async fn fetch(client: &Client) -> Result<Self, CommandError> {
+    pub(crate) fn job(&self, id: JobId) -> Option<&JobStatus> {
+        self.jobs.iter().find(|status| status.job == id)
+    }
+
+    pub(super) async fn fetch(client: &Client, scope: JobScope) -> Result<Self, CommandError> {
+        let jobs = async {
+            match scope {
+                JobScope::Recent => client.recent_jobs().await,
+                JobScope::All => client.jobs().await,
+            }
+        };
         let members = async { or_default(client, client.members().await) };
         let health = async { or_default(client, client.health().await) };
         let (jobs, workers, members, peers, health) =
-            tokio::try_join!(client.jobs(), client.workers(), members, peer_rows(client), health)?;
+            tokio::try_join!(jobs, client.workers(), members, peer_rows(client), health)?;
         Ok(Self { jobs, workers, members, peers, health })
     }
 }

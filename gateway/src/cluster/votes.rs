@@ -35,6 +35,8 @@ const FRESH_FOR: Duration = Duration::from_millis(900);
 pub(crate) struct RecentVote {
     #[schemars(with = "String")]
     job: JobId,
+    /// The job's name. Null for a question.
+    job_name: Option<String>,
     /// The task's index in the job, from 0.
     task: u64,
     /// The worker's name.
@@ -141,18 +143,18 @@ impl RecentVotesState {
         }
         self.votes.push_back(RecentVote {
             job,
+            job_name: view.job(job).filter(|status| !status.is_question()).map(|status| status.name.clone()),
             task,
             worker: known.map_or_else(|| ballot.worker.short(), |worker| worker.name.clone()),
             worker_key: ballot.worker,
             operator: ballot.domain.operator.to_string(),
             engine: ballot.domain.engine.to_string(),
             formula: ballot.domain.formula.to_string(),
-            agrees: self.accepted.iter().rfind(|(decided, _)| *decided == (job, task)).map(
-                |(_, accepted)| match ballot.audit {
-                    Some(audited) => (audited.outcome == *accepted) == ballot.supports_outcome(),
-                    None => *accepted == ballot.digest,
-                },
-            ),
+            agrees: self
+                .accepted
+                .iter()
+                .rfind(|(decided, _)| *decided == (job, task))
+                .map(|(_, accepted)| ballot.is_right(*accepted)),
             at_ms,
         });
     }

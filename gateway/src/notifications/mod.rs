@@ -24,7 +24,7 @@ use wire::{
 };
 
 use self::traces::Traces;
-use crate::cluster::{ClusterHandle, ClusterView};
+use crate::cluster::{ClusterHandle, ClusterView, JobScope};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The command is killed after this long, and the next notification is delivered.
@@ -75,7 +75,7 @@ pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { com
         });
     }
     loop {
-        if let Ok(view) = cluster.current_view().await {
+        if let Ok(view) = cluster.current_view(JobScope::All).await {
             let events = new_events(&mut reported, &view, began.elapsed());
             // The view may have listed the workers before a screening ended, and the jobs after that.
             let workers = if events.is_empty() { None } else { current_workers(cluster).await };

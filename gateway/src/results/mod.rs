@@ -1,5 +1,8 @@
 //! Caches the result files of finished jobs on disk, so that repeated and partial downloads need only one
 //! fetch from the coordinator.
+//!
+//! The signed ballots are most of a long job's results, and its page shows none of them. The page is therefore served from an
+//! *outline*, and the whole results are fetched only when somebody wants a file with ballots.
 
 pub(crate) mod report_index;
 pub(crate) mod run_feeds;
@@ -13,7 +16,11 @@ use std::{
 };
 
 use axum::http::StatusCode;
-use client::{Client, exit::CommandError, results_folder::REPORT_FILE};
+use client::{
+    Client,
+    exit::CommandError,
+    results_folder::{BALLOTS_FILE, REPORT_FILE, VALUE_FILE},
+};
 use futures_util::{
     FutureExt,
     future::{BoxFuture, Shared},
@@ -21,15 +28,22 @@ use futures_util::{
 use tempfile::TempDir;
 use tokio::sync::OnceCell;
 use transport::task;
-use wire::{conclusion::Conclusion, ids::JobId, refusal::RefusalCode};
+use wire::{
+    conclusion::Conclusion, ids::JobId, job_work::JobSubject, refusal::RefusalCode, status::JobStatus,
+};
 
-use self::{report_index::ReportIndex, screening::ScreeningSummary};
+use self::{
+    report_index::{ReportIndex, TASKS_INDEXED_MAX},
+    screening::ScreeningSummary,
+};
 use crate::{cluster::ClusterHandle, http::error::ApiError};
 
 /// The maximum number of cached jobs.
 const JOBS_MAX: usize = 256;
 /// The maximum total size of the cache. The most recently used job is retained even if it is larger.
 const BYTES_MAX: u64 = 4 << 30;
+/// The whole results of a shorter job are fetched at once.
+const OUTLINE_TASKS_MIN: u64 = 64;
 /// The files that clients may request.
 pub(crate) const FILES: [&str; 4] = ["value.txt", "report.json", "ballots.json", "certificate.quorate"];
 
@@ -37,11 +51,21 @@ pub(crate) const FILES: [&str; 4] = ["value.txt", "report.json", "ballots.json",
 /// disconnect.
 type SharedFetch = Shared<BoxFuture<'static, Result<CachedResult, ApiError>>>;
 
+/// How much of a job's results is needed, or cached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ResultDepth {
+    /// The value, and the report with the kind of each ballot.
+    Outline,
+    Whole,
+}
+
 /// The results of one job.
 #[derive(Clone)]
 pub(crate) struct CachedResult {
     pub(crate) folder: PathBuf,
     pub(crate) conclusion: Conclusion,
+    pub(crate) subject: JobSubject,
+    depth: ResultDepth,
     pub(crate) screening: Option<Arc<ScreeningSummary>>,
     report_index: Arc<OnceCell<Arc<ReportIndex>>>,
 }
@@ -50,8 +74,21 @@ impl CachedResult {
     /// Returns the index of the report, which the first call builds.
     pub(crate) async fn report_index(&self) -> io::Result<Arc<ReportIndex>> {
         let path = self.folder.join(REPORT_FILE);
-        let read = async || task::spawn_blocking(move || ReportIndex::read(&path).map(Arc::new)).await?;
+        let ballots = (self.depth == ResultDepth::Outline).then(|| self.folder.join(BALLOTS_FILE));
+        let read = async || {
+            task::spawn_blocking(move || ReportIndex::read(&path, ballots.as_deref()).map(Arc::new)).await?
+        };
         self.report_index.get_or_try_init(read).await.cloned()
+    }
+
+    /// Returns the files of the whole results of this job, which has this number of `tasks`.
+    pub(crate) fn files(&self, tasks: u64) -> Vec<&'static str> {
+        let has = |file: &&str| match (self.depth, *file) {
+            (ResultDepth::Whole, _) | (_, VALUE_FILE) => self.folder.join(file).exists(),
+            (ResultDepth::Outline, BALLOTS_FILE) => tasks <= TASKS_INDEXED_MAX,
+            (ResultDepth::Outline, _) => true,
+        };
+        FILES.into_iter().filter(has).collect()
     }
 }
 
@@ -60,6 +97,7 @@ impl CachedResult {
 struct ResultKey {
     job: JobId,
     is_from_survivor: bool,
+    depth: ResultDepth,
 }
 
 /// An LRU cache of result files.
@@ -89,20 +127,33 @@ impl ResultCache {
         &self,
         cluster: &Arc<ClusterHandle>,
         text: &str,
+        depth: ResultDepth,
     ) -> Result<CachedResult, ApiError> {
         let status = cluster.job(text).await?;
         if !status.progress.state.is_over() {
             let error = format!("the job `{text}` is not finished");
             return Err(ApiError::new(StatusCode::CONFLICT, error).with_code(RefusalCode::NotFinished));
         }
-        self.of(&cluster.reader().await?, status.job).await
+        self.of(&cluster.reader().await?, &status, depth).await
     }
 
-    /// Returns a finished job's results, fetching them if they are not cached.
-    pub(crate) async fn of(&self, client: &Arc<Client>, job: JobId) -> Result<CachedResult, ApiError> {
-        let key = ResultKey { job, is_from_survivor: client.follower_address().is_some() };
+    /// Returns a finished job's results to at least this `depth`, fetching them if they are not cached.
+    pub(crate) async fn of(
+        &self,
+        client: &Arc<Client>,
+        status: &JobStatus,
+        depth: ResultDepth,
+    ) -> Result<CachedResult, ApiError> {
+        let is_from_survivor = client.follower_address().is_some();
+        let mut key = ResultKey { job: status.job, is_from_survivor, depth: ResultDepth::Whole };
         let fetched = {
             let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+            let is_cached = |depth| index.jobs.contains_key(&ResultKey { depth, ..key });
+            if status.progress.tasks >= OUTLINE_TASKS_MIN
+                && (is_cached(depth) || !is_cached(ResultDepth::Whole))
+            {
+                key.depth = depth;
+            }
             index.requests += 1;
             let now = index.requests;
             let entry = index.jobs.entry(key).or_insert_with(|| (now, self.fetch(client, key)));
@@ -124,18 +175,27 @@ impl ResultCache {
 
     fn folder_of(&self, key: ResultKey) -> PathBuf {
         let suffix = if key.is_from_survivor { "-survivor" } else { "" };
-        self.folder.path().join(format!("{}{suffix}", key.job))
+        self.folder.path().join(format!("{}-{:?}{suffix}", key.job, key.depth))
     }
 
     fn fetch(&self, client: &Arc<Client>, key: ResultKey) -> SharedFetch {
         let client = Arc::clone(client);
         let folder = self.folder_of(key);
         let fetching = tokio::spawn(async move {
-            let written = client.results_into(key.job, &folder).await?;
+            let outline = match key.depth {
+                ResultDepth::Outline => client.outline_into(key.job, &folder).await?,
+                ResultDepth::Whole => None,
+            };
+            let (written, depth) = match outline {
+                Some(written) => (written, ResultDepth::Outline),
+                None => (client.results_into(key.job, &folder).await?, ResultDepth::Whole),
+            };
             let screening = written.assessment.as_deref().and_then(ScreeningSummary::of).map(Arc::new);
             Ok(CachedResult {
                 folder,
                 conclusion: written.conclusion,
+                subject: written.subject,
+                depth,
                 screening,
                 report_index: Arc::default(),
             })

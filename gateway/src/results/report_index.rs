@@ -8,13 +8,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use client::report::{BALLOTS_TASKS_MAX, BallotIndex};
 use record::report::{BallotReport, JobReport, TaskReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::domain::FailureDomain;
 
 /// The tasks of a longer job are not indexed, because its report omits most ballots.
-pub(crate) const TASKS_INDEXED_MAX: u64 = 10_000;
+pub(crate) const TASKS_INDEXED_MAX: u64 = BALLOTS_TASKS_MAX;
 /// The name of the report's last field. No JSON string contains these bytes, because it escapes its quotes.
 const VERDICTS_FIELD: &[u8] = b"\"verdicts\":";
 
@@ -61,8 +62,8 @@ pub(crate) fn is_right(ballot: &BallotReport, accepted: Option<&str>) -> Option<
 }
 
 impl ReportIndex {
-    /// Blocks on the disk.
-    pub(crate) fn read(path: &Path) -> io::Result<Self> {
+    /// The report of an outline has no ballots, and the file `ballot_index` lists them. Blocks on the disk.
+    pub(crate) fn read(path: &Path, ballot_index: Option<&Path>) -> io::Result<Self> {
         let mut file = BufReader::new(File::open(path)?);
         let mut head = Vec::new();
         while !head.ends_with(VERDICTS_FIELD) {
@@ -79,18 +80,44 @@ impl ReportIndex {
             let mut report = read_task(&mut file)?;
             let mut ballots = Vec::with_capacity(report.ballots.len());
             for ballot in std::mem::take(&mut report.ballots) {
-                let right = is_right(&ballot, report.digest.as_deref());
-                let BallotReport { name, worker, domain, standing, .. } = ballot;
-                let known = kinds_of_workers.entry(worker.clone()).or_default();
-                ballots.push(index.number_of(BallotKind { name, worker, domain, standing, right }, known)?);
+                ballots.push(index.number_of(ballot, report.digest.as_deref(), &mut kinds_of_workers)?);
             }
             index.tasks.push(IndexedTask { report, ballots, offset });
+        }
+        if let Some(path) = ballot_index.filter(|_| !index.tasks.is_empty()) {
+            index.add_ballots(serde_json::from_slice(&std::fs::read(path)?)?)?;
         }
         Ok(index)
     }
 
-    /// Returns the number of a kind of ballot, and adds the kind if it is not among the `known` ones of its worker.
-    fn number_of(&mut self, kind: BallotKind, known: &mut Vec<u32>) -> io::Result<u32> {
+    fn add_ballots(&mut self, listed: BallotIndex) -> io::Result<()> {
+        let mut kinds_of_workers = BTreeMap::new();
+        let mut numbers = Vec::new();
+        for sample in listed.kinds {
+            numbers.push(self.number_of(sample.ballot, sample.accepted.as_deref(), &mut kinds_of_workers)?);
+        }
+        if listed.tasks.len() != self.tasks.len() {
+            return Err(io::ErrorKind::InvalidData.into());
+        }
+        for (task, positions) in self.tasks.iter_mut().zip(listed.tasks) {
+            let ballots = positions.into_iter().map(|position| numbers.get(position).copied());
+            task.ballots = ballots.collect::<Option<_>>().ok_or(io::ErrorKind::InvalidData)?;
+        }
+        self.tasks.sort_by_key(|task| task.report.index);
+        Ok(())
+    }
+
+    /// Returns the number of a ballot's kind, and adds the kind if its worker has had no such ballot.
+    fn number_of(
+        &mut self,
+        ballot: BallotReport,
+        accepted: Option<&str>,
+        kinds_of_workers: &mut BTreeMap<String, Vec<u32>>,
+    ) -> io::Result<u32> {
+        let right = is_right(&ballot, accepted);
+        let BallotReport { name, worker, domain, standing, .. } = ballot;
+        let known = kinds_of_workers.entry(worker.clone()).or_default();
+        let kind = BallotKind { name, worker, domain, standing, right };
         if let Some(number) = known.iter().find(|number| *self.kind(**number) == kind) {
             return Ok(*number);
         }

@@ -14,7 +14,7 @@ use self::{
     terminal::{KeyPress, Terminal},
 };
 use crate::{
-    cluster::{ClusterHandle, outage_watch::ClusterReading},
+    cluster::{ClusterHandle, JobScope, outage_watch::ClusterReading},
     http::error::ApiError,
 };
 
@@ -37,7 +37,7 @@ pub(crate) fn run(cluster: Arc<ClusterHandle>) -> Result<(), CommandError> {
         watch::channel(Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "asking the coordinator")));
     tokio::spawn(async move {
         loop {
-            drop(sender.send_replace(cluster.read().await));
+            drop(sender.send_replace(cluster.read(JobScope::All).await));
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     });

@@ -4,6 +4,7 @@ use std::iter;
 
 use client::{
     job_table::{JOB_COLUMNS, is_listed, job_cells},
+    load_text::{card_lines, cores_text, memory_text, rates_text},
     peer_table::{PEER_COLUMNS, PeerRow, peers_title},
 };
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
@@ -24,7 +25,11 @@ const FRAME_LINES: usize = 3;
 /// The rows of jobs that are shown however many workers there are.
 const JOB_ROWS_MIN: usize = 3;
 /// The columns of the job table that a narrow terminal drops, first to last.
-const DROPPED_COLUMNS: [&str; 6] = ["id", "age", "accepted", "disputes", "time left", "done"];
+const DROPPED_COLUMNS: [&str; 7] = ["id", "age", "accepted", "disputes", "rate", "time left", "done"];
+/// The columns of the worker table that a narrow terminal drops, first to last.
+const DROPPED_WORKER_COLUMNS: [&str; 4] = ["engines", "operator", "leases", "ballots"];
+/// The width of a rate such as `999.9 k expressions/s`.
+const RATE_WIDTH: usize = 21;
 /// The columns of the peer table that a narrow terminal drops, first to last.
 const DROPPED_PEER_COLUMNS: [&str; 2] = ["address", "behind"];
 /// The width that the peer table tries to leave for its last column, which has sentences.
@@ -180,11 +185,12 @@ fn cluster_lines(
     size: ScreenSize,
 ) -> Vec<ScreenLine> {
     let ClusterView { jobs, workers, members, peers, .. } = view;
+    let workers = workers_table(workers, is_stale, size.columns);
     let tables_height = size.rows.saturating_sub(1);
     let spare = tables_height.saturating_sub(FRAME_LINES + JOB_ROWS_MIN);
     let members_height = if !peers.is_empty() {
         // Peers are as many as workers, so both get half of the room, and what the other leaves.
-        let left_by_workers = spare.saturating_sub(FRAME_LINES + workers.len());
+        let left_by_workers = spare.saturating_sub(FRAME_LINES + workers.rows.len());
         left_by_workers.max(spare.div_ceil(2)).min(FRAME_LINES + peers.len())
     } else if members.is_empty() {
         0
@@ -196,7 +202,7 @@ fn cluster_lines(
     } else {
         peers_table(peers, members, size.columns, members_height.saturating_sub(FRAME_LINES))
     };
-    let workers_height = (spare - members_height).min(FRAME_LINES + workers.len());
+    let workers_height = (spare - members_height).min(FRAME_LINES + workers.rows.len());
     let jobs_height = tables_height - workers_height - members_height;
     let mut jobs = jobs_table(jobs, size.columns);
     cursor.settle(jobs.rows.len(), jobs_height.saturating_sub(FRAME_LINES));
@@ -204,7 +210,7 @@ fn cluster_lines(
         row.is_selected = true;
     }
     jobs.into_lines(cursor.first, jobs_height)
-        .chain(workers_table(workers, is_stale, size.columns).into_lines(0, workers_height))
+        .chain(workers.into_lines(0, workers_height))
         .chain(members.into_lines(0, members_height))
         .chain([ScreenLine::new("q quits, arrows scroll", LineStyle::Dim)])
         .collect()
@@ -219,9 +225,17 @@ fn job_columns(jobs: &[&JobStatus], screen_width: usize) -> Vec<ScreenColumn> {
     if jobs.iter().any(|job| !job.outvoted.is_empty()) {
         columns.push(column("outvoted", 16));
     }
-    for dropped in DROPPED_COLUMNS {
+    if jobs.iter().any(|job| !job.rates.is_empty()) {
+        columns.push(column("rate", RATE_WIDTH));
+    }
+    fitting(columns, &DROPPED_COLUMNS, screen_width)
+}
+
+/// Drops one of the `dispensable` columns after the other until the rest fit.
+fn fitting(mut columns: Vec<ScreenColumn>, dispensable: &[&str], screen_width: usize) -> Vec<ScreenColumn> {
+    for dropped in dispensable {
         if columns.iter().map(|column| column.width + 1).sum::<usize>() >= screen_width {
-            columns.retain(|column| column.name != dropped);
+            columns.retain(|column| column.name != *dropped);
         }
     }
     columns
@@ -243,7 +257,8 @@ fn jobs_table(jobs: &[JobStatus], screen_width: usize) -> ScreenTable {
             Some(ConclusionKind::Value) => LineStyle::Cyan,
             None => LineStyle::Plain,
         };
-        let cells = iter::zip(JOB_COLUMNS, job_cells(job)).chain([("outvoted", job.outvoted.join(", "))]);
+        let cells = iter::zip(JOB_COLUMNS, job_cells(job))
+            .chain([("outvoted", job.outvoted.join(", ")), ("rate", rates_text(&job.rates))]);
         let shown = cells.filter(|(name, _)| columns.iter().any(|column| column.name == *name));
         table.push(shown.map(|(_, cell)| cell), style);
     }
@@ -258,17 +273,28 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
     workers.sort_by_key(|worker| (!has_quarantined_unit(worker), worker.faulty_units.is_empty()));
     let faults: Vec<_> = workers.iter().flat_map(|worker| unit_faults(worker)).collect();
     let named_faults = if faults.is_empty() { String::new() } else { format!("; {}", faults.join("; ")) };
+    let widest = |text: fn(&WorkerStatus) -> String| {
+        workers.iter().map(|worker| text(worker).width()).max().unwrap_or(0)
+    };
+    let all_columns = [
+        column("worker", widest(|worker| worker.name.clone()).clamp(8, 20)),
+        column("operator", widest(|worker| worker.operator.clone()).clamp(8, 16)),
+        column("state", 8),
+        column("leases", 6),
+        column("ballots", 10),
+        column("dissents", 8),
+        column("cores busy", 11),
+        column("memory", 8),
+        column("rate", widest(|worker| rates_text(&worker.rates)).clamp(RATE_WIDTH, 2 * RATE_WIDTH)),
+        column("engines", 16),
+    ];
+    let mut columns = fitting(all_columns.to_vec(), &DROPPED_WORKER_COLUMNS, screen_width);
+    if let Some(last) = columns.last_mut() {
+        last.width = screen_width;
+    }
     let mut table = ScreenTable {
         title: format!("workers: {alive} of {} are alive{named_faults}", workers.len()),
-        columns: vec![
-            column("worker", 20),
-            column("operator", 16),
-            column("state", 10),
-            column("leases", 8),
-            column("ballots", 10),
-            column("dissents", 9),
-            column("engines", screen_width),
-        ],
+        columns: columns.clone(),
         rows: Vec::new(),
     };
     for worker in workers {
@@ -279,15 +305,23 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
             worker.leases.to_string(),
             worker.ballots.to_string(),
             worker.dissents.to_string(),
+            cores_text(worker),
+            memory_text(worker),
+            rates_text(&worker.rates),
             worker.engines.join(", "),
         ];
         let style = match worker.liveness {
-            _ if has_quarantined_unit(worker) => LineStyle::Red,
+            _ if has_quarantined_unit(worker) || worker.quarantined_engines().next().is_some() => {
+                LineStyle::Red
+            }
             _ if worker.dissents > 0 || !worker.faulty_units.is_empty() => LineStyle::Yellow,
             Liveness::Alive => LineStyle::Plain,
             _ => LineStyle::Dim,
         };
-        table.push(cells, style);
+        let shown = iter::zip(all_columns, cells)
+            .filter(|(own, _)| columns.iter().any(|column| column.name == own.name));
+        table.push(shown.map(|(_, cell)| cell), style);
+        table.rows.extend(card_lines(worker).map(|line| ScreenLine::new(format!("  {line}"), style)));
     }
     table
 }
@@ -396,6 +430,7 @@ mod tests {
     fn job(name: &str, outvoted: &str) -> JobStatus {
         JobStatus {
             question: None,
+            rates: Vec::new(),
             job: JobId([1; 16]),
             name: name.to_owned(),
             owner: "ada".to_owned(),
@@ -452,6 +487,8 @@ mod tests {
             received_bytes: 0,
             standing: Vec::new(),
             draining: false,
+            load: None,
+            rates: Vec::new(),
             faulty_units,
         }
     }

@@ -28,7 +28,10 @@ use wire::{
 };
 
 use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, obtain_task};
-use crate::machine::gpus::{GpuNeed, Gpus};
+use crate::{
+    load::cards::{CardMeter, WorkRoute},
+    machine::gpus::{GpuNeed, Gpus},
+};
 
 /// An audit counts its work in terms of a series. Reducing this many bytes takes about as many products as a term.
 const BYTES_PER_TERM: usize = 64;
@@ -87,7 +90,12 @@ impl Executor {
                 self.usable_cards().filter(|card| need == GpuNeed::Required || card.decimals_gain > 1.0);
             self.placer.card_for_audit(work.replica, suitable)
         });
-        let sums = AuditSummer { gpus: &*self.gpus, card: card.as_ref().map(|card| card.unit) };
+        let sums = AuditSummer {
+            gpus: &*self.gpus,
+            meter: &self.placer.meter,
+            card: card.as_ref().map(|card| card.unit),
+        };
+        let _routed = self.placer.meter.enter(WorkRoute::Audit);
         let witness: Option<&[u8]> = witness.as_deref();
         let slices = witness.as_ref().map(std::slice::from_ref);
         let finding = self
@@ -135,6 +143,7 @@ impl Executor {
 /// Sums the series of one audit, on its card if possible, and counts each engine's terms.
 struct AuditSummer<'g> {
     gpus: &'g dyn Gpus,
+    meter: &'g CardMeter,
     card: Option<Unit>,
 }
 
@@ -147,11 +156,12 @@ impl SeriesSums for AuditSummer<'_> {
         control: &Control,
     ) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
         let terms = range.end.saturating_sub(range.start).max(1);
-        if let Some(card) = self.card
-            && let Some(residues) = self.gpus.series_residues(card, series, range.clone(), moduli, control)?
-        {
-            control.count_work(Engine::Gpu, terms);
-            return Ok(residues);
+        if let Some(card) = self.card {
+            let _routed = self.meter.enter(WorkRoute::Card(card));
+            if let Some(residues) = self.gpus.series_residues(card, series, range.clone(), moduli, control)? {
+                control.count_work(Engine::Gpu, terms);
+                return Ok(residues);
+            }
         }
         control.count_work(Engine::Cpu, terms);
         CpuSeriesSums.series_residues(series, range, moduli, control)

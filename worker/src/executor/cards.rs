@@ -4,7 +4,7 @@
 
 use std::{sync::Arc, time::Instant};
 
-use arithmetic::control::Control;
+use arithmetic::control::{Control, Whereabouts};
 use job::{pieces::PieceSource, task::Task};
 use tokio::sync::oneshot;
 use transport::task;
@@ -15,6 +15,7 @@ use super::{
     panicked, units::StayCheck,
 };
 use crate::{
+    load::cards::WorkRoute,
     machine::gpus::{GpuNeed, ServingCard, attach_card, card_percent},
     placement::{ComputeLane, LaneRequest},
 };
@@ -32,6 +33,7 @@ impl Executor {
     ) -> Result<Computed, NotComputed> {
         let request = LaneRequest::new(&task, work.replica, self.worker, need, self.units.avoided());
         let ticket = self.placer.enter(request, &self.gpus);
+        let mut declined = None;
         loop {
             work.control.check().map_err(|_| NotComputed::Cancelled)?;
             let Some(lane) = ticket.lane() else {
@@ -44,6 +46,8 @@ impl Executor {
             }
             let mut ended =
                 self.spawn_attempt(lane, Arc::clone(&task), ReplicaWork { control: control.clone(), ..work });
+            let unit = Some(if let ComputeLane::Card(card) = lane { card } else { Unit::Cpu });
+            work.control.set_whereabouts(Whereabouts { unit, phase: None });
             while ticket.lane() == Some(lane) && work.control.check().is_ok() {
                 ticket.measure_cards(&task);
                 tokio::select! {
@@ -53,10 +57,12 @@ impl Executor {
                             return Ok(computed);
                         }
                         ticket.decline(lane);
+                        declined.get_or_insert_with(|| self.placer.meter.enter(WorkRoute::Declined));
                         break;
                     }
                     () = ticket.wait_in(Some(lane)) => {
                         work.control.set_permille(control.permille());
+                        work.control.set_whereabouts(Whereabouts { unit, ..control.whereabouts() });
                         ticket.report_progress(lane, control.permille());
                     }
                 }
@@ -109,6 +115,7 @@ impl Executor {
         let ReplicaWork { replica, formula, ref control, .. } = *work;
         let checkpoints =
             has_checkpoints(task).then(|| self.checkpoints.attach(control, &replica.task, formula));
+        let _routed = self.placer.meter.enter(WorkRoute::Card(card.unit));
         let start = Instant::now();
         let outcome = self.gpus.run(card.unit, task, control).map_err(|_| NotComputed::Cancelled)?;
         let Some(outcome) = outcome else { return Ok(None) };
@@ -132,6 +139,7 @@ impl Executor {
         if let Some(long_card) = self.gpus.long_card(card.unit) {
             attach_card(control, long_card);
         }
+        let _routed = self.placer.meter.enter(WorkRoute::Card(card.unit));
         let start = Instant::now();
         let mut traced = self.compute_on_cpu(task, work, StayCheck::ForTask)?;
         // Any unit may have written the checkpoints.

@@ -55,6 +55,7 @@ use wire::{
     identity::{NodeId, SecretKey},
     ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, TASK_BYTES_MAX},
+    load::CardLoad,
     memory::TooLarge,
     message::{BlobName, EngineIntroduction, Lease},
     unit::Unit,
@@ -62,6 +63,7 @@ use wire::{
 
 use crate::{
     config::WorkerConfig,
+    load::cards::{RoutedTask, WorkRoute},
     machine::{
         gpus::{GpuNeed, Gpus},
         identity::MachineIdentity,
@@ -232,6 +234,8 @@ pub struct Executor {
     store: Arc<OutcomeStore>,
     pub(crate) checkpoints: Arc<CheckpointStore>,
     gpus: Arc<dyn Gpus>,
+    /// Whether the worker was started with a card.
+    has_cards: bool,
     /// `None` if this worker runs no user programs.
     programs: Option<Arc<programs::ProgramCache>>,
     pieces: Arc<PieceCache>,
@@ -284,6 +288,7 @@ impl Executor {
             screenings: Arc::new(LeasedScreenings::new(config, key.node_id())),
             store,
             checkpoints,
+            has_cards: !gpus.cards().is_empty(),
             gpus,
             programs,
             pieces: Arc::new(PieceCache::open(
@@ -306,6 +311,21 @@ impl Executor {
         if let (Some(programs), Some(connection)) = (&self.programs, connection) {
             programs.connect(connection);
         }
+    }
+
+    pub(crate) fn card_loads(&self) -> Vec<CardLoad> {
+        self.placer.meter.loads(&*self.gpus, &self.units.avoided())
+    }
+
+    /// Notes why the cores compute a task, until the result is dropped. A worker without cards has nothing to explain.
+    fn bypass_cards(&self, task: &Task, work: &ReplicaWork) -> Option<RoutedTask<'_>> {
+        let route = || match work.gpu_need {
+            _ if task.weight() != Weight::Heavy => WorkRoute::Short,
+            _ if !task.engines().contains(&Engine::Gpu) => WorkRoute::NoKernel,
+            None => WorkRoute::LeasedForCores,
+            Some(_) => WorkRoute::CoresSooner,
+        };
+        self.has_cards.then(|| self.placer.meter.enter(route()))
     }
 
     /// Drops what earlier tasks have left for later ones. Stored outcomes stay, because no lease is answered from them.
@@ -464,6 +484,7 @@ impl Executor {
         work: ReplicaWork,
     ) -> Result<Computed, NotComputed> {
         let start = Instant::now();
+        let _routed = self.placer.meter.enter(WorkRoute::Screening);
         let lease = ScreeningLease {
             job: work.replica.job,
             task: screening,
@@ -588,6 +609,7 @@ impl Executor {
     fn compute(&self, task: &Task, work: &ReplicaWork, check: StayCheck) -> Result<Computed, NotComputed> {
         let ReplicaWork { replica, formula, ref control, .. } = *work;
         control.check().map_err(|_| NotComputed::Cancelled)?;
+        let _routed = self.bypass_cards(task, work);
         let programs = self.attach_programs(task, work);
         // The checkpoints are removed when the task finishes. They survive a cancellation, because the task
         // may be leased again.

@@ -253,7 +253,7 @@ pub fn reexec<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
 }
 
 /// Parses the KiB value on the line `name` of a `/proc` file, and returns it in bytes.
-fn kib(text: &str, name: &str) -> Option<u64> {
+pub(crate) fn kib(text: &str, name: &str) -> Option<u64> {
     let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     line.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1024)
 }

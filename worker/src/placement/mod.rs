@@ -32,7 +32,10 @@ use wire::{
 
 use self::board::LaneBoard;
 pub(crate) use self::request::{ComputeLane, LaneRequest};
-use crate::machine::gpus::{GpuNeed, Gpus, ServingCard};
+use crate::{
+    load::cards::CardMeter,
+    machine::gpus::{GpuNeed, Gpus, ServingCard},
+};
 
 /// How often the lanes are chosen anew while no replica arrives or ends.
 const REVIEW_INTERVAL: Duration = Duration::from_millis(100);
@@ -65,6 +68,7 @@ impl PlacerOptions {
 #[derive(Debug)]
 pub struct Placer {
     pub(crate) options: PlacerOptions,
+    pub(crate) meter: CardMeter,
     board: Mutex<LaneBoard>,
     /// Wakes the replicas after the lanes were chosen anew.
     assigned: watch::Sender<()>,
@@ -80,7 +84,7 @@ impl Placer {
     #[must_use]
     pub fn new(options: PlacerOptions) -> Self {
         let board = Mutex::new(LaneBoard::new(options.prefers_cards, Instant::now()));
-        Self { options, board, assigned: watch::Sender::default() }
+        Self { options, meter: CardMeter::default(), board, assigned: watch::Sender::default() }
     }
 
     pub(crate) fn enter(self: &Arc<Self>, request: LaneRequest, gpus: &Arc<dyn Gpus>) -> LaneTicket {

@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use arithmetic::control::{Control, HardwareFault};
+use arithmetic::control::{Control, HardwareFault, Whereabouts};
 use job::drill::DrillBehaviour;
 use tokio::{sync::mpsc, time::MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
@@ -33,7 +33,8 @@ use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::SecretKey,
-    limits::{PEER_QUEUE_MAX, RESUMES_MAX, SLOTS_MAX, TEXT_BYTES_MAX},
+    limits::{PEER_QUEUE_MAX, REPLICA_DETAILS_MAX, RESUMES_MAX, SLOTS_MAX, TEXT_BYTES_MAX},
+    load::ReplicaDetail,
     message::{CoordinatorMessage, EngineIntroduction, Lease, RunStderr, WorkerMessage},
     refusal::RefusalCode,
     unit::Unit,
@@ -48,6 +49,7 @@ use crate::{
     config::{self, WorkerConfig},
     executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed, control_of},
     link::{self, LinkEvent},
+    load::process::ProcessShare,
     machine::{gpus::Gpus, memory},
     state::{
         quarantine_mark::QuarantineMark,
@@ -123,6 +125,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         key,
         store,
         executor,
+        process: ProcessShare::new(config.threads.min(config::threads_available())),
         session: None,
         domain: FailureDomain {
             operator: "".into(),
@@ -172,6 +175,7 @@ struct Service {
     key: SecretKey,
     store: Arc<OutcomeStore>,
     executor: Executor,
+    process: ProcessShare,
     /// The session with the coordinator, while the link is up.
     session: Option<CoordinatorSession>,
     /// The failure domain common to all ballots. Engine, device and formula are set per ballot. The
@@ -641,12 +645,35 @@ impl Service {
         }
         let computing = self.running.iter().map(|(replica, running)| (*replica, running.control.permille()));
         let running: Vec<(ReplicaId, u16)> = computing.collect();
+        let mut load = Some(self.process.load(self.executor.card_loads()));
         // An idle worker also sends a heartbeat, with an empty list.
         let (first, rest) = running.split_at(running.len().min(HEARTBEAT_REPLICAS_MAX));
         for part in std::iter::once(first).chain(rest.chunks(HEARTBEAT_REPLICAS_MAX)) {
             let draining = self.drain != Drain::No;
             let stderr = std::mem::take(&mut stderr);
-            self.send(WorkerMessage::Heartbeat { in_progress: part.to_vec(), draining, stderr }).await;
+            let load = load.take();
+            let details = self.details_of(part);
+            self.send(WorkerMessage::Heartbeat {
+                in_progress: part.to_vec(),
+                draining,
+                stderr,
+                load,
+                details,
+            })
+            .await;
         }
+    }
+
+    /// Says of the replicas in a heartbeat where they run, and in which phase they are.
+    fn details_of(&self, listed: &[(ReplicaId, u16)]) -> Vec<ReplicaDetail> {
+        let details = (0..).zip(listed).filter_map(|(position, (replica, _))| {
+            let whereabouts = self.running.get(replica)?.control.whereabouts();
+            (whereabouts != Whereabouts::default()).then(|| ReplicaDetail {
+                position,
+                card: whereabouts.unit.filter(|unit| unit.engine() == Engine::Gpu),
+                phase: whereabouts.phase.map(str::to_owned),
+            })
+        });
+        details.take(REPLICA_DETAILS_MAX).collect()
     }
 }

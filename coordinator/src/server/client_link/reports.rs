@@ -1,5 +1,5 @@
-//! Sends a result together with a report that the coordinator renders. Used for questions, and for old
-//! clients that cannot render the report themselves.
+//! Sends a result together with a report that the coordinator renders. Used for questions, for outlines, and for
+//! old clients that cannot render the report themselves.
 
 use std::{io, sync::Arc};
 
@@ -8,9 +8,13 @@ use client::report::{BallotFiles, ReportPart, Reporter, WrittenReport};
 use ledger::certificate::Verdicts;
 use record::ledger::Entry;
 use transport::Stream;
-use wire::{message::Response, status::JobState};
+use wire::{ids::JobId, message::Response, status::JobState};
 
-use super::{ClientRequestError, inspection, outcomes, results::blocking, send_file};
+use super::{
+    ClientRequestError, finish, inspection, outcomes,
+    results::{blocking, decided_result},
+    send_file,
+};
 use crate::server::{ServerContext, core::JobResult, refusal::RequestRefusal};
 
 pub(super) struct ReadyResult {
@@ -31,15 +35,42 @@ pub(super) async fn write(
     result: JobResult,
     shared: &ServerContext,
 ) -> Result<ReadyResult, ClientRequestError> {
+    write_with(BallotFiles::All, result, shared).await
+}
+
+/// Serves [`Request::Outline`](wire::message::Request::Outline).
+pub(super) async fn send_outline(
+    stream: &mut Stream,
+    job: JobId,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let result = decided_result(job, None, shared).await?;
+    if !result.definition.plan.stages().is_empty() {
+        return finish(stream, &Response::Done).await;
+    }
+    let ready = write_with(BallotFiles::Index, result, shared).await?;
+    send(stream, ready, ResultParts { with_file: true, with_brief: true }, shared).await
+}
+
+async fn write_with(
+    ballot_files: BallotFiles,
+    result: JobResult,
+    shared: &ServerContext,
+) -> Result<ReadyResult, ClientRequestError> {
     let job = result.context.job;
     let in_memory = is_in_memory(&result);
     let write = move |shared: &ServerContext| {
-        write_now(result, shared).map_err(|source| RequestRefusal::ReportFailed { job, source }.into())
+        write_now(ballot_files, result, shared)
+            .map_err(|source| RequestRefusal::ReportFailed { job, source }.into())
     };
     if in_memory { write(shared) } else { blocking(shared, write).await }
 }
 
-fn write_now(mut result: JobResult, shared: &ServerContext) -> io::Result<ReadyResult> {
+fn write_now(
+    ballot_files: BallotFiles,
+    mut result: JobResult,
+    shared: &ServerContext,
+) -> io::Result<ReadyResult> {
     let job = result.context.job;
     let entries = result.entries.take();
     let mut verdicts = Verdicts::default();
@@ -51,18 +82,22 @@ fn write_now(mut result: JobResult, shared: &ServerContext) -> io::Result<ReadyR
             .map_err(io::Error::other)?
             .try_for_each(|found| take(found.map_err(io::Error::other)?.1)),
     };
-    each_entry(&mut |entry| {
-        verdicts.add(&entry.record);
-        Ok(())
-    })?;
-    inspection::inspect(&mut result, &verdicts, shared);
-    let reporter = Reporter {
+    let mut reporter = Reporter {
         plan: (*result.definition.plan).clone(),
         policy: result.definition.submitted.policy.clone(),
         context: result.context.clone(),
-        ballot_files: BallotFiles::All,
+        ballot_files,
     };
-    let written = reporter.finish(None, |draft| each_entry(&mut |entry| reporter.add(draft, entry)))?;
+    // The inspection changes only what the report says of lost and undecided tasks. Without them, one pass is enough.
+    let mut draft = (result.context.state == JobState::Reconciled).then(|| reporter.begin()).transpose()?;
+    each_entry(&mut |entry| {
+        verdicts.add(&entry.record);
+        draft.as_mut().map_or(Ok(()), |draft| reporter.add(draft, entry))
+    })?;
+    inspection::inspect(&mut result, &verdicts, shared);
+    reporter.context.outcomes.clone_from(&result.context.outcomes);
+    let draft = draft.filter(|_| verdicts.undecided.is_empty());
+    let written = reporter.finish(draft, |draft| each_entry(&mut |entry| reporter.add(draft, entry)))?;
     Ok(ReadyResult { result, verdicts, written })
 }
 

@@ -5,7 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::mpsc::{self, error::TrySendError};
 use tracing::warn;
 use transport::{CloseCode, Connection};
-use wire::{identity::NodeId, message::CoordinatorMessage, status::WorkerStatus, unit::UnitIdentity};
+use wire::{
+    domain::Engine,
+    identity::NodeId,
+    load::WorkerLoad,
+    message::CoordinatorMessage,
+    status::{Liveness, WorkerStatus},
+    unit::{Unit, UnitIdentity},
+};
 
 #[derive(Default)]
 pub(super) struct NodeConnections {
@@ -28,6 +35,8 @@ pub(super) struct ConnectedWorker {
     memory_bytes: Option<u64>,
     /// The cores and cards that the worker named, sorted.
     units: Vec<UnitIdentity>,
+    /// What its last heartbeat said.
+    load: Option<WorkerLoad>,
     /// Whether the worker announced that it is shutting down.
     is_leaving: bool,
     /// Whether the worker understands [`CoordinatorMessage::Quarantines`].
@@ -52,6 +61,7 @@ impl ConnectedWorker {
             bundles: 0,
             memory_bytes,
             units,
+            load: None,
             is_leaving: false,
             drops_caches,
         }
@@ -74,6 +84,29 @@ impl ConnectedWorker {
 
     pub(super) fn units(&self) -> &[UnitIdentity] {
         &self.units
+    }
+
+    pub(super) fn cards(&self) -> impl Iterator<Item = Unit> {
+        let first = self.units.partition_point(|identity| identity.unit.engine() == Engine::Cpu);
+        self.units[first..].iter().map(|identity| identity.unit)
+    }
+
+    pub(super) fn set_load(&mut self, load: WorkerLoad) {
+        self.load = Some(load);
+    }
+
+    /// Returns the load with the reasons for idle cards that only the leader knows. The last words of a silent worker say
+    /// nothing about the present.
+    fn load(&self, status: &WorkerStatus) -> Option<WorkerLoad> {
+        let mut load = self.load.clone().filter(|_| status.liveness == Liveness::Alive)?;
+        for reason in load.cards.iter_mut().filter_map(|card| card.idle_reason.as_mut()) {
+            if status.quarantined_engines().any(|engine| engine == Engine::Gpu) {
+                "the worker's cards are in quarantine".clone_into(reason);
+            } else if status.draining {
+                "the worker is draining, and gets no new tasks".clone_into(reason);
+            }
+        }
+        Some(load)
     }
 
     pub(super) fn close(&self, code: CloseCode, reason: &str) {
@@ -134,6 +167,7 @@ impl NodeConnections {
         let traffic = connected.map(|connected| connected.connection.traffic()).unwrap_or_default();
         WorkerStatus {
             memory_bytes: connected.and_then(|connected| connected.memory_bytes),
+            load: connected.and_then(|connected| connected.load(&status)),
             bundles: connected.map_or(0, |connected| connected.bundles),
             sent_bytes: traffic.sent_bytes,
             received_bytes: traffic.received_bytes,

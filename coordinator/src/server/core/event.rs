@@ -25,12 +25,15 @@ use wire::{
     digest::Digest,
     identity::NodeId,
     ids::JobId,
+    job_work::JobWork,
+    load::{ReplicaDetail, WorkerLoad},
     message::{AuditOrder, CoordinatorMessage, RunStderr, WorkerIntroduction},
     open_vote::OpenVote,
     participant::{Application, OwnedWrite, Place, SignedWrites, WriteReceipt},
     refusal::Refusal,
     shards::{PrefixUpdate, ShardStatus},
     status::{ClientStatus, JobProgress, JobStatus, WorkerStatus},
+    timeline::{TaskReplicas, TimelineQuery, TimelineView},
     unit::{Unit, UnitStatus, WorkerActivity},
 };
 
@@ -153,7 +156,13 @@ pub enum ValidatedMessage {
     /// The worker cannot run a replica.
     Failed { replica: ReplicaId, refusal: Refusal },
     /// The worker is alive and is running these replicas.
-    Heartbeat { in_progress: Vec<(ReplicaId, u16)>, draining: bool, stderr: Vec<RunStderr> },
+    Heartbeat {
+        in_progress: Vec<(ReplicaId, u16)>,
+        draining: bool,
+        stderr: Vec<RunStderr>,
+        load: Option<WorkerLoad>,
+        details: Vec<ReplicaDetail>,
+    },
     /// The worker replaced its outcome after a correction.
     Corrected {
         replica: ReplicaId,
@@ -271,6 +280,19 @@ pub enum CoreRequest {
     OpenVotes {
         job: JobId,
         reply: oneshot::Sender<Vec<OpenVote>>,
+    },
+    Timeline {
+        query: TimelineQuery,
+        reply: oneshot::Sender<TimelineView>,
+    },
+    Replicas {
+        job: JobId,
+        task: u64,
+        reply: oneshot::Sender<TaskReplicas>,
+    },
+    Work {
+        job: JobId,
+        reply: oneshot::Sender<Option<JobWork>>,
     },
     /// Returns the report context of a decided job.
     Result {

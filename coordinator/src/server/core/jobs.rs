@@ -5,12 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use job::{SearchView, plan::StageReplay};
 use record::{ledger::Entry, state::TaskSet};
 use tokio::sync::{oneshot, watch};
-use wire::{
-    digest::Digest,
-    identity::NodeId,
-    ids::JobId,
-    status::{JobProgress, SearchProgress},
-};
+use wire::{digest::Digest, identity::NodeId, ids::JobId, status::JobProgress};
 
 use super::{event::JobResult, job_definition::JobDefinition};
 
@@ -146,8 +141,8 @@ pub(super) struct JobSearches {
     pub(super) superfluous: TaskSet,
     /// `None` while a reading has it.
     pub(super) view: Option<SearchView>,
-    /// What the view said after the last reading.
-    pub(super) progress: Option<SearchProgress>,
+    /// A copy of the view after the last reading.
+    pub(super) shown: SearchView,
     /// Whether the vote has asked for the next stage.
     pub(super) is_stage_due: bool,
 }

@@ -15,6 +15,7 @@ mod event;
 mod fetch;
 mod inbox;
 mod job_definition;
+mod job_work;
 mod jobs;
 mod members;
 mod notes;
@@ -22,6 +23,7 @@ mod open_votes;
 mod orders;
 mod participation;
 mod past_jobs;
+mod replica_trace;
 mod requests;
 mod retention;
 mod scheduling;
@@ -45,6 +47,7 @@ use record::{
     state::State,
     verdict::Verdict,
 };
+use timeline::Timeline;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -57,6 +60,7 @@ use wire::{
     ids::JobId,
     message::Lease,
     refusal::{Refusal, RefusalCode},
+    timeline::ReplicaState,
 };
 
 use self::{
@@ -98,6 +102,7 @@ pub struct Core {
     stores: SharedStores,
     retention: Retention,
     participants: LiveParticipants,
+    timeline: Timeline,
     /// Wakes the clients that follow agreed values.
     agreed_changes: watch::Sender<()>,
 }
@@ -131,6 +136,7 @@ impl Core {
                         break;
                     }
                     self.sync_unit_recording();
+                    self.sweep_timeline();
                     for event in batch.drain(..) {
                         self.handle(event);
                         self.run_steps();
@@ -283,19 +289,24 @@ impl Core {
                 let lacks_memory = code == RefusalCode::InsufficientMemory;
                 let failed = Input::ReplicaFailed { worker, replica, reason: reason.clone(), lacks_memory };
                 self.note_failure(worker, &replica, &reason);
+                self.timeline.interrupt(worker, replica, ReplicaState::Failed, self.clock.now_ms());
                 self.apply_input(failed).inspect(|()| {
                     let worker = worker.short();
                     let index = replica.index;
                     warn!(%worker, index, %reason, "a worker cannot run a replica");
                 })
             }
-            ValidatedMessage::Heartbeat { in_progress, draining, stderr } => {
+            ValidatedMessage::Heartbeat { in_progress, draining, stderr, load, details } => {
                 if draining {
                     self.on_worker_leaving(worker);
                 }
                 for run in stderr {
                     self.hold_stderr(worker, run);
                 }
+                if let (Some(connected), Some(load)) = (self.connections.worker_mut(worker), load) {
+                    connected.set_load(load);
+                }
+                self.trace_heartbeat(worker, &in_progress, details);
                 self.apply_input(Input::Heartbeat { worker, in_progress })
             }
             ValidatedMessage::Corrected { replica, digest } => {
@@ -318,11 +329,14 @@ impl Core {
         let BundleItem { ballot, outcome, compute_us, unit } = received;
         let replica = ballot.ballot().replica;
         let digest = ballot.ballot().digest;
-        let input = Input::BallotCast { ballot, outcome_held: outcome.is_some(), compute_us, unit };
+        let input =
+            Input::BallotCast { ballot: ballot.clone(), outcome_held: outcome.is_some(), compute_us, unit };
         let now_ms = self.clock.now_ms();
         if let Err(rejected) = self.driver.handle(input, now_ms) {
             return self.count_if_rejected(worker, Err(rejected));
         }
+        let card = unit.and_then(|unit| self.introduced_card(worker, unit));
+        self.timeline.cast(ballot.ballot(), card, now_ms);
         let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
         if let (Some(bytes), Some(tally), Some(record)) = (outcome, tally, self.jobs.get_mut(replica.job)) {
             let counted = tally.ballots().get(&worker).map(|cast| cast.ballot.ballot().digest);
@@ -375,9 +389,11 @@ impl Core {
                     question,
                     task: None,
                 };
+                self.trace_lease(worker, &lease);
                 self.lease(worker, lease);
             }
             Output::Cancel { worker, replica } => {
+                self.timeline.interrupt(worker, replica, ReplicaState::Cancelled, self.clock.now_ms());
                 self.driver.order(worker, Order::Cancel(replica));
             }
             Output::Screening { worker, replica, order } => {

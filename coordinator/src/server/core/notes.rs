@@ -16,7 +16,7 @@ use super::Core;
 
 impl Core {
     /// Returns the formula of a replica, or `None` if `worker` does not hold its lease.
-    fn leased_formula(&self, worker: NodeId, replica: &ReplicaId) -> Option<Formula> {
+    pub(super) fn leased_formula(&self, worker: NodeId, replica: &ReplicaId) -> Option<Formula> {
         let mut leases = self.driver.machine().job(replica.job)?.tally(replica.index)?.outstanding();
         leases.find_map(|(number, issued)| {
             ((number, issued.worker) == (replica.number, worker)).then_some(issued.formula)

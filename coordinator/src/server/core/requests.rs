@@ -83,6 +83,9 @@ impl Core {
             }
             // Open ballots are never committed, so there is nothing to wait for.
             CoreRequest::OpenVotes { job, reply } => drop(reply.send(self.open_votes(job))),
+            CoreRequest::Timeline { query, reply } => self.reply(reply, self.timeline_view(query)),
+            CoreRequest::Replicas { job, task, reply } => self.reply(reply, self.task_replicas(job, task)),
+            CoreRequest::Work { job, reply } => self.reply(reply, self.job_work(job)),
             CoreRequest::Result { job, reply } => {
                 let result = self.result(job);
                 if self.is_end_published(job) {
@@ -198,7 +201,7 @@ impl Core {
     }
 
     fn status(&self) -> Vec<JobStatus> {
-        queries::jobs(self.state(), self.clock.now_ms(), |id, _| {
+        let mut jobs = queries::jobs(self.state(), self.clock.now_ms(), |id, _| {
             let now = self.progress(id)?;
             let Some(record) = self.jobs.get(id) else { return Some(now) };
             // Report only committed counts, and omit a job whose submission is not committed.
@@ -210,7 +213,11 @@ impl Core {
                 paused,
                 ..committed
             })
-        })
+        });
+        for job in jobs.iter_mut().filter(|job| !job.progress.state.is_over()) {
+            job.rates = self.timeline.job_rates(job.job);
+        }
+        jobs
     }
 
     fn workers(&self) -> Vec<WorkerStatus> {
@@ -221,6 +228,7 @@ impl Core {
                 draining: record.draining,
                 leases: record.leases,
                 ballots: record.ballots,
+                rates: self.timeline.worker_rates(worker),
                 ..queries::worker(self.state(), worker, self.live_units(worker))?
             };
             Some(self.connections.complete_status(worker, status))

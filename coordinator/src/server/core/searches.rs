@@ -100,7 +100,7 @@ impl Core {
 
     pub(super) fn on_searches_read(&mut self, job: JobId, SearchFindings { view, drops }: SearchFindings) {
         let Some(searches) = self.jobs.stir_searches(job) else { return };
-        searches.progress = view.progress().cloned();
+        searches.shown = view.clone();
         searches.view = Some(view);
         for dropped in &drops {
             searches.superfluous.insert_all(dropped.tasks());
@@ -132,7 +132,7 @@ impl Core {
     }
 
     pub(super) fn search_progress(&self, job: JobId) -> Option<Box<SearchProgress>> {
-        self.jobs.get(job)?.searches.as_ref()?.progress.clone().map(Box::new)
+        self.jobs.get(job)?.searches.as_ref()?.shown.progress().cloned().map(Box::new)
     }
 }
 

@@ -9,6 +9,7 @@ use std::{
 use driver::Driver;
 use ledger::{Applied, Committer, JobRows, LedgerError, LedgerReader, ShortOutcome};
 use record::state::JobVotes;
+use timeline::Timeline;
 use tokio::sync::mpsc;
 use tracing::info;
 use vote::{Machine, Takeover, TakeoverError, Tasks};
@@ -60,6 +61,7 @@ impl Core {
         let mut core = Self {
             driver: Driver::new(Machine::new(options.vote, seed)),
             log: LedgerLog::new(log),
+            timeline: Timeline::new(clock.now_ms()),
             clock,
             inbox: CoreInbox::new(events, &shared.events),
             admission: Arc::clone(&shared.admission),

@@ -12,7 +12,7 @@ use std::{
 
 use job::pieces::PieceSource;
 use rug::Integer;
-use wire::domain::Engine;
+use wire::{domain::Engine, unit::Unit};
 
 use crate::{
     card::{CardError, CardWorkspace, LongCard, product_work},
@@ -115,6 +115,7 @@ struct ControlState {
     has_low_thresholds: AtomicBool,
     permille: AtomicU16,
     phases: Mutex<Vec<Phase>>,
+    whereabouts: Mutex<Whereabouts>,
     drill: Option<FaultDrill>,
     /// The number of results so far at the drill's site.
     site_results: AtomicU64,
@@ -134,6 +135,15 @@ pub struct Phase {
     pub name: &'static str,
     /// Wall-clock time.
     pub elapsed: Duration,
+}
+
+/// Where a computation is, for display.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Whereabouts {
+    /// A card, or [`Unit::Cpu`]. `None` unless the caller had the choice.
+    pub unit: Option<Unit>,
+    /// The phase that began last.
+    pub phase: Option<&'static str>,
 }
 
 impl Control {
@@ -275,11 +285,20 @@ impl Control {
 
     /// Runs `work` as a named phase and records its duration. The phases of one computation run in sequence.
     pub fn phase<T>(&self, name: &'static str, work: impl FnOnce() -> T) -> T {
+        self.set_whereabouts(Whereabouts { phase: Some(name), ..self.whereabouts() });
         let start = Instant::now();
         let value = work();
         let phase = Phase { name, elapsed: start.elapsed() };
         self.0.phases.lock().unwrap_or_else(PoisonError::into_inner).push(phase);
         value
+    }
+
+    pub fn whereabouts(&self) -> Whereabouts {
+        *self.0.whereabouts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn set_whereabouts(&self, whereabouts: Whereabouts) {
+        *self.0.whereabouts.lock().unwrap_or_else(PoisonError::into_inner) = whereabouts;
     }
 
     /// The phases so far, in order.

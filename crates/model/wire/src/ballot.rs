@@ -97,6 +97,15 @@ impl Ballot {
         self.audit.is_none_or(|audited| audited.outcome == self.digest)
     }
 
+    /// Returns whether the ballot is for the `accepted` outcome, or is an audit against another one.
+    #[must_use]
+    pub fn is_right(&self, accepted: Digest) -> bool {
+        match self.audit {
+            Some(audited) => (audited.outcome == accepted) == self.supports_outcome(),
+            None => self.digest == accepted,
+        }
+    }
+
     #[must_use]
     pub fn signing_digest(&self) -> Digest {
         const USUAL_BYTES_MAX: usize = 384;

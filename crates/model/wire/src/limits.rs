@@ -347,6 +347,10 @@ pub const LEASE_RENEWALS_MAX: u32 = 1_000_000;
 pub const HEARTBEAT_MS_MIN: u64 = 100;
 /// The maximum interval between two heartbeats of a worker.
 pub const HEARTBEAT_MS_MAX: u64 = 60_000;
+/// The number of replicas whose card and phase one heartbeat names.
+pub const REPLICA_DETAILS_MAX: usize = 128;
+/// A worker's reason for an idle card is cut to this length.
+pub const IDLE_REASON_BYTES_MAX: usize = 128;
 /// The highest allowed phi threshold of the failure detector that marks silent workers as suspect.
 pub const SUSPICION_THRESHOLD_MAX: u8 = 16;
 /// The number of intervals between a worker's messages that the failure detector retains.

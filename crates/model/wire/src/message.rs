@@ -27,6 +27,7 @@ use crate::{
     identity::NodeId,
     ids::JobId,
     key_request::KeyRequest,
+    load::{ReplicaDetail, WorkerLoad},
     merkle::TreeRoot,
     open_vote::OpenVote,
     participant::{ParticipantRequest, Place, WriteReceipt},
@@ -34,6 +35,7 @@ use crate::{
     refusal::{Refusal, RefusalCode},
     shards::{PrefixRequest, ShardStatus},
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
+    timeline::TimelineQuery,
     token::Credential,
     topology::CoreTopology,
     unit::{Unit, UnitIdentity, UnitStatus, WorkerActivity},
@@ -176,6 +178,11 @@ pub enum WorkerMessage {
         /// Standard error of failed runs, sent before the ballot of their task.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         stderr: Vec<RunStderr>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        load: Option<WorkerLoad>,
+        /// At most [`crate::limits::REPLICA_DETAILS_MAX`].
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        details: Vec<ReplicaDetail>,
     },
     /// The worker has replaced its outcome with the accepted one.
     Corrected {
@@ -506,6 +513,19 @@ pub enum Request {
     RotateKey,
     Participant(ParticipantRequest),
     Prefix(PrefixRequest),
+    /// The response is a [`Response::View`] of a [`TimelineView`](crate::timeline::TimelineView).
+    Timeline(TimelineQuery),
+    /// The response is a [`Response::View`] of [`TaskReplicas`](crate::timeline::TaskReplicas).
+    Replicas {
+        job: JobId,
+        task: u64,
+    },
+    /// The response is a [`Response::View`] of a [`JobWork`](crate::job_work::JobWork), or of nil unless the job is open.
+    Work(JobId),
+    /// Fetches a finished job's results without its signed ballots. The response is a [`Response::Result`] whose report
+    /// lists no ballots, and which has an index of them in their place. It is [`Response::Done`] for a job with stages,
+    /// which a client reads from its entries.
+    Outline(JobId),
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.
@@ -647,6 +667,10 @@ pub enum Response {
     Shards(Vec<ShardStatus>),
     /// An encoded [`PrefixUpdate`](crate::shards::PrefixUpdate) follows.
     Update {
+        length_bytes: u64,
+    },
+    /// The value that was asked for follows, encoded like a message.
+    View {
         length_bytes: u64,
     },
 }

@@ -5,7 +5,13 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    conclusion::Conclusion, domain::Engine, history, identity::NodeId, ids::JobId, thousands::counted,
+    conclusion::Conclusion,
+    domain::Engine,
+    history,
+    identity::NodeId,
+    ids::JobId,
+    load::{WorkRate, WorkerLoad},
+    thousands::counted,
     unit::UnitStatus,
 };
 
@@ -136,6 +142,9 @@ pub struct JobStatus {
     /// `None` if the coordinator is too old to tell. See [`JobStatus::is_question`].
     #[serde(default)]
     pub question: Option<bool>,
+    /// How fast an open job advances, in each unit of its tasks. Only the leader knows it.
+    #[serde(default)]
+    pub rates: Vec<WorkRate>,
 }
 
 impl JobStatus {
@@ -225,6 +234,12 @@ pub struct WorkerStatus {
     /// The first few of its units that have made an error or are in quarantine.
     #[serde(default)]
     pub faulty_units: Vec<UnitStatus>,
+    /// `None` if the worker is silent or gone, or if its version does not report it.
+    #[serde(default)]
+    pub load: Option<WorkerLoad>,
+    /// How fast it computes, in each unit of its tasks.
+    #[serde(default)]
+    pub rates: Vec<WorkRate>,
 }
 
 impl WorkerStatus {
@@ -237,6 +252,10 @@ impl WorkerStatus {
             Self { draining: true, .. } => "draining",
             _ => self.liveness.name(),
         }
+    }
+
+    pub fn quarantined_engines(&self) -> impl Iterator<Item = Engine> {
+        self.standing.iter().filter(|standing| standing.quarantine.is_some()).map(|standing| standing.engine)
     }
 }
 

@@ -297,7 +297,7 @@ impl Follower {
             file: job.file.as_deref(),
             with_outputs: true,
         };
-        let written = results_folder::collect(source, stream, certificate, &folder, phase).await?;
+        let written = results_folder::collect(source, stream, Some(certificate), &folder, phase).await?;
         self.display.print_result(&summary::answer_text(&written));
         self.told = Some(written.printed_conclusion());
         self.folder = Some(written.folder.clone());

@@ -8,7 +8,7 @@ use wire::{
     thousands::counted,
 };
 
-use crate::{headline::in_colour, job_name::short};
+use crate::{headline::in_colour, job_name::short, load_text::rates_text};
 
 /// Formats the jobs as a table. The newest comes last, closest to the prompt.
 pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
@@ -27,6 +27,9 @@ pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
         for line in job.conclusion.iter().flat_map(details) {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "{:<14}{line}", "");
+        }
+        if !job.rates.is_empty() {
+            let _ = writeln!(text, "{:<14}rate: {}", "", rates_text(&job.rates));
         }
         if let Some(search) = &job.progress.search {
             let _ = writeln!(text, "{:<14}{}", "", search.describe());
@@ -137,6 +140,7 @@ mod tests {
         let progress = JobProgress { state, permille, tasks: 8, ..JobProgress::starting() };
         let job = JobId::of_submission(name, None, [0; 16]);
         JobStatus {
+            rates: Vec::new(),
             question: None,
             conclusion: None,
             outvoted: Vec::new(),

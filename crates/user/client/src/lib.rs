@@ -24,6 +24,8 @@ mod kinds;
 mod link;
 mod listing;
 mod live_target;
+mod live_work;
+pub mod load_text;
 pub mod nonce;
 pub mod participant_json;
 pub mod participants;
@@ -845,8 +847,39 @@ impl Client {
         job: JobId,
         folder: &Path,
     ) -> Result<results_folder::WrittenResults, CommandError> {
-        let (mut stream, certificate) =
+        let (stream, certificate) =
             self.result_and_certificate(job, None, ResultTiming::Now, BallotFiles::All).await?;
+        self.write_results(job, stream, Some(certificate), folder).await
+    }
+
+    /// Like [`Client::results_into`], but fetches no signed ballots: there is no certificate, the report lists no ballots,
+    /// and `ballots.json` holds a [`report::BallotIndex`]. Returns `None` if the coordinator has no outline of the job.
+    ///
+    /// # Errors
+    /// As [`Client::results_into`].
+    pub async fn outline_into(
+        &self,
+        job: JobId,
+        folder: &Path,
+    ) -> Result<Option<results_folder::WrittenResults>, CommandError> {
+        let mut stream = self.open(Request::Outline(job)).await?;
+        let header = tokio::time::timeout(PREPARATION_TIMEOUT, stream.reader.next()).await;
+        // A coordinator that does not know the request sends nothing.
+        let Some(header @ Response::Result { .. }) = header.unwrap_or(Ok(None))?.map(accepted).transpose()?
+        else {
+            return Ok(None);
+        };
+        let stream = ResultStream::with_header(header, &self.connection(), stream).await?;
+        self.write_results(job, stream, None, folder).await.map(Some)
+    }
+
+    async fn write_results(
+        &self,
+        job: JobId,
+        mut stream: ResultStream,
+        certificate: Option<results_folder::PendingCertificate>,
+        folder: &Path,
+    ) -> Result<results_folder::WrittenResults, CommandError> {
         let known = job_file::of_result(&mut stream)?;
         let source = results_folder::ResultSource {
             client: self,
@@ -1001,6 +1034,7 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Written(_) => "written",
         Response::Shards(_) => "a list of shards",
         Response::Update { .. } => "update",
+        Response::View { .. } => "view",
     };
     CommandError::Broken(format!("it sent an unexpected `{kind}` response"))
 }

@@ -29,7 +29,7 @@ use job::{
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
 use report_file::PendingReport;
 use user_files::kinds::run_outputs::{OUTPUTS_DIR, OutputWriter, WrittenOutputs};
-use wire::{conclusion::Conclusion, ids::JobId, refusal::Refusal};
+use wire::{conclusion::Conclusion, ids::JobId, job_work::JobSubject, refusal::Refusal};
 
 use super::{Client, ResultStream, certificate::CertificateStream, result::ListedOutcome};
 use crate::exit::CommandError;
@@ -68,6 +68,7 @@ pub struct WrittenResults {
     reading: OutcomeReading,
     /// The report. A long report has only its first few verdicts here.
     pub report: JobReport,
+    pub subject: JobSubject,
     pub value_form: ValueForm,
     /// The number of answers of each class. All zero unless the value is a list of answers.
     pub counts: AnswerCounts,
@@ -183,7 +184,7 @@ pub struct ResultSource<'s> {
 pub async fn collect(
     ResultSource { client, job, plan, file, with_outputs }: ResultSource<'_>,
     mut stream: ResultStream,
-    certificate: PendingCertificate,
+    certificate: Option<PendingCertificate>,
     folder: &Path,
     phase: JobPhase,
 ) -> Result<WrittenResults, CommandError> {
@@ -194,12 +195,13 @@ pub async fn collect(
     let path = partial.path().join(CERTIFICATE_FILE);
     let pending = receive_report(&mut stream, partial.path()).await?;
     let mut certificate = match certificate {
+        None => None,
         // The results are useful even without a certificate.
-        Err(CommandError::Refused(Refusal { reason, .. })) if phase == JobPhase::Over => {
+        Some(Err(CommandError::Refused(Refusal { reason, .. }))) if phase == JobPhase::Over => {
             eprintln!("no certificate is written: {reason}");
             None
         }
-        pending => {
+        Some(pending) => {
             let holds_outcomes = !plan.value_is_outcome();
             let file = file.map(str::as_bytes);
             Some(CertificateFile::begin(client, job, pending?, file, holds_outcomes, path).await?)
@@ -260,6 +262,7 @@ pub async fn collect(
         first_failing,
         value,
         outputs: outputs.map(OutputWriter::finish),
+        subject: plan.subject(),
         value_form,
         assessment,
         growth_wording: plan.growth_wording(),

@@ -19,7 +19,10 @@ use wire::{
 };
 
 use super::shared_work::CANCEL_POLL_INTERVAL;
-use crate::machine::confinement::{ConfinedProcess, Confinement};
+use crate::{
+    load::process::CountedSandbox,
+    machine::confinement::{ConfinedProcess, Confinement},
+};
 
 /// The sandbox binary, which is installed next to this one.
 pub(super) const NAME: &str = "quorate-sandbox";
@@ -39,6 +42,7 @@ pub(super) struct SandboxExecutable {
 pub(super) struct SandboxProcess {
     child: Child,
     confined: Option<ConfinedProcess>,
+    counted: Option<CountedSandbox>,
     requests: ChildStdin,
     responses: Receiver<io::Result<Vec<u8>>>,
 }
@@ -64,7 +68,8 @@ impl SandboxProcess {
             .name("sandbox".to_owned())
             .spawn(move || forward_responses(output, &sender))?;
         let confined = Some(program.confinement.admit_process(child.id()));
-        Ok(Self { child, confined, requests, responses })
+        let counted = Some(CountedSandbox::new(child.id()));
+        Ok(Self { child, confined, counted, requests, responses })
     }
 
     /// After an error the process must be dropped, because it is unknown which programs it has loaded.
@@ -101,6 +106,7 @@ impl SandboxProcess {
 
     fn end(&mut self) -> io::Result<ExitStatus> {
         self.confined = None;
+        self.counted = None;
         // The process may have exited already.
         let _ = self.child.kill();
         self.child.wait()

@@ -135,7 +135,8 @@ impl Tally {
         Some(expires_ms)
     }
 
-    pub(crate) fn is_outstanding(&self, number: u32) -> bool {
+    /// Returns whether the replica with this number is under lease.
+    pub fn is_outstanding(&self, number: u32) -> bool {
         self.replica(number).is_some_and(|issued| issued.lease.is_some())
     }
 

@@ -22,7 +22,7 @@ pub(crate) mod value_header;
 use serde::{Deserialize, Serialize};
 
 pub use attachment::{Attachment, AttachmentData, DirectoryFile, NormalizedInput};
-pub use expressions::SearchView;
+pub use expressions::{SearchRange, SearchView};
 pub(crate) use table_entry::KindEntry;
 pub use traits::{Assessment, BareFileJob, GrowthWording, RepairedJob};
 use traits::{OutcomeKind, TaskKind, WorkKind};

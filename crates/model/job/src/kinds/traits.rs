@@ -30,6 +30,8 @@ use wire::{
     domain::Engine,
     formula::Formula,
     identity::NodeId,
+    job_work::JobSubject,
+    load::WorkAmount,
 };
 
 use super::{
@@ -205,6 +207,16 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
 
     /// Describes the whole job for display, if its number of tasks would say too little.
     fn description(&self) -> Option<String> {
+        None
+    }
+
+    /// Says what the job asks, for display.
+    fn subject(&self) -> JobSubject {
+        JobSubject::default()
+    }
+
+    /// Returns the work of a task in the job's own unit, for rates.
+    fn amount(&self, _index: u64) -> Option<WorkAmount> {
         None
     }
 

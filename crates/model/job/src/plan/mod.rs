@@ -12,7 +12,7 @@ mod stages;
 
 use std::{any::Any, ops::Range, sync::Arc};
 
-use wire::{digest::Digest, identity::NodeId, thousands::counted};
+use wire::{digest::Digest, identity::NodeId, job_work::JobSubject, load::WorkAmount, thousands::counted};
 
 use crate::{
     answers::Version,
@@ -263,6 +263,19 @@ impl Plan {
     #[must_use]
     pub fn description(&self) -> String {
         self.tasks.description().unwrap_or_else(|| counted(self.tasks(), "task"))
+    }
+
+    /// Says what the job asks, for display.
+    #[must_use]
+    pub fn subject(&self) -> JobSubject {
+        self.tasks.subject()
+    }
+
+    /// Returns the work of a task in the job's own unit, for rates.
+    #[must_use]
+    pub fn amount(&self, index: u64) -> WorkAmount {
+        let (tasks, index) = self.locate(index);
+        tasks.amount(index).unwrap_or(WorkAmount::ONE_TASK)
     }
 
     /// Describes a task for display. Returns an empty string if `index` is past the last task.

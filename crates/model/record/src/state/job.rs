@@ -137,6 +137,13 @@ impl JobNotes {
     }
 }
 
+impl JobVotes {
+    /// The needed tasks whose votes accepted nothing. `None` unless the job may have searches.
+    pub fn unaccepted(&self) -> Option<&TaskSet> {
+        self.unaccepted.as_ref()
+    }
+}
+
 impl RecentTask {
     /// The dissenters that have not acknowledged their correction.
     pub fn uncorrected(&self) -> impl Iterator<Item = NodeId> {

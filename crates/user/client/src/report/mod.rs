@@ -4,6 +4,7 @@
 //! A client builds these files from the entries of the certificate. A coordinator builds them only for
 //! questions and for older clients.
 
+mod ballot_index;
 mod cards;
 mod stages;
 mod sums;
@@ -28,13 +29,14 @@ use serde::Serialize;
 use wire::{ballot::SignedBallot, status::JobState};
 
 pub(crate) use self::stages::StageEntries;
+pub use self::{
+    ballot_index::{BallotIndex, BallotSample},
+    undecided::{AxisSplit, SplitSide},
+    worth::listed,
+};
 use self::{
     sums::ReportSums,
     tasks::{FinishedTask, TaskWindow, UnmatchedEvents},
-};
-pub use self::{
-    undecided::{AxisSplit, SplitSide},
-    worth::listed,
 };
 
 /// Up to this number of tasks, the report is indented for reading.
@@ -44,7 +46,9 @@ const BRIEF_VERDICTS_MAX: usize = 16;
 /// Above this number of tasks, `ballots.json` is omitted and the report lists ballots only for tasks without
 /// unanimous agreement. As JSON, the ballots would be larger than everything else. They remain in the
 /// certificate and the ledger.
-const BALLOTS_TASKS_MAX: u64 = 10_000;
+pub const BALLOTS_TASKS_MAX: u64 = 10_000;
+/// The number of ballots that wait for late events while an index is built.
+const INDEX_WINDOW_BALLOTS: usize = 24 * 1024;
 /// The initial buffer size, which fits the report of a one-task job without reallocation.
 const SHORT_JSON_BYTES: usize = 4 * 1024;
 
@@ -54,6 +58,8 @@ pub enum BallotFiles {
     /// The certificate, the report and `ballots.json`, unless the job has very many tasks.
     All,
     CertificateOnly,
+    /// None of them. A [`BallotIndex`] takes the place of `ballots.json`, unless the job has very many tasks.
+    Index,
 }
 
 /// Writes the report of one job.
@@ -132,6 +138,7 @@ pub struct ReportDraft {
     verdicts: JsonList<TaskReport>,
     first: FirstVerdicts,
     ballots: Option<JsonList<TaskBallots>>,
+    index: Option<BallotIndex>,
 }
 
 impl Reporter {
@@ -152,6 +159,8 @@ impl Reporter {
             verdicts: JsonList::new(tasks)?,
             first: FirstVerdicts::default(),
             ballots: lists_ballots.then(|| JsonList::new(tasks)).transpose()?,
+            index: (self.ballot_files == BallotFiles::Index && tasks <= BALLOTS_TASKS_MAX)
+                .then(BallotIndex::default),
         })
     }
 
@@ -161,7 +170,10 @@ impl Reporter {
     /// As [`Reporter::begin`].
     pub fn add(&self, draft: &mut ReportDraft, entry: Entry) -> io::Result<()> {
         draft.turnout.add(&entry.record);
-        draft.window.push(entry).map_or(Ok(()), |task| self.add_task(draft, task))
+        // A coordinator builds an index beside its other work, so it holds few ballots. The index need not be in order.
+        let ballots_max =
+            if self.ballot_files == BallotFiles::Index { INDEX_WINDOW_BALLOTS } else { usize::MAX };
+        draft.window.push(entry, ballots_max).map_or(Ok(()), |task| self.add_task(draft, task))
     }
 
     /// Completes a draft that has all entries. If another pass is needed, calls `add_all` to add all entries
@@ -197,13 +209,16 @@ impl Reporter {
         while let Some(task) = draft.window.pop() {
             self.add_task(&mut draft, task)?;
         }
-        let ReportDraft { tasks, window, sums, turnout, verdicts, first, ballots, .. } = draft;
+        let ReportDraft { tasks, window, sums, turnout, verdicts, first, ballots, index, .. } = draft;
         let report = sums.into_report(self, tasks, &turnout);
         let brief = || serde_json::to_vec(&JobReport { verdicts: first.verdicts, ..report.clone() });
         let written = WrittenReport {
             brief: (report.tasks > SHORT_TASKS_MAX).then(brief).transpose()?,
             report: verdicts.finish_report(report)?,
-            ballots: ballots.map(JsonList::finish).transpose()?.unwrap_or_default(),
+            ballots: match index {
+                Some(index) => vec![ReportPart::Bytes(serde_json::to_vec(&index)?)],
+                None => ballots.map(JsonList::finish).transpose()?.unwrap_or_default(),
+            },
         };
         Ok((written, window.into_unmatched()))
     }
@@ -224,6 +239,9 @@ impl Reporter {
         }
         draft.first.offer(&verdict);
         draft.verdicts.push(verdict)?;
+        if let Some(index) = &mut draft.index {
+            index.add(self, &task);
+        }
         draft.ballots.as_mut().map_or(Ok(()), |ballots| ballots.push(TaskBallots::of(task)))
     }
 }

@@ -216,7 +216,12 @@ impl Reporter {
         }
     }
 
-    fn ballot_report(&self, cast: &CountedBallot, late: bool, task: &FinishedTask) -> BallotReport {
+    pub(super) fn ballot_report(
+        &self,
+        cast: &CountedBallot,
+        late: bool,
+        task: &FinishedTask,
+    ) -> BallotReport {
         let ballot = &cast.ballot.ballot;
         let worker = ballot.worker;
         let note = CardNote::of(&ballot.domain);
@@ -246,7 +251,7 @@ fn reported_domain(signed: &FailureDomain) -> FailureDomain {
 }
 
 /// Classifies a ballot relative to its task's verdict.
-fn standing(cast: &CountedBallot, task: &FinishedTask) -> &'static str {
+pub(super) fn standing(cast: &CountedBallot, task: &FinishedTask) -> &'static str {
     let ballot = &cast.ballot.ballot;
     match task.accepted() {
         _ if ballot.audit.is_some() && ballot.supports_outcome() => "passes",

@@ -56,12 +56,14 @@ impl TaskWindow {
         Self { known, ..Self::default() }
     }
 
-    /// Adds one of the job's entries. Returns the task that is evicted, if the window is full.
-    pub(super) fn push(&mut self, entry: Entry) -> Option<FinishedTask> {
+    /// Adds one of the job's entries. Returns the task that is evicted, if the window is full or has more than about
+    /// `ballots_max` ballots.
+    pub(super) fn push(&mut self, entry: Entry, ballots_max: usize) -> Option<FinishedTask> {
         let (index, event) = match entry.record {
             Record::Decided(decided) => {
+                let tasks_max = WINDOW_TASKS.min(ballots_max / decided.ballots.len().max(1));
                 self.tasks.insert(decided.index, FinishedTask::new(decided, entry.at_ms));
-                return if self.tasks.len() > WINDOW_TASKS { self.pop() } else { None };
+                return if self.tasks.len() > tasks_max { self.pop() } else { None };
             }
             Record::Late(counted) => {
                 (counted.ballot.ballot.replica.index, LateEvent::Late(Box::new(counted)))

@@ -12,6 +12,7 @@ use wire::{
     digest::Digest,
     domain::Engine,
     limits::{CLAIM_WINDOWS_MAX, EARLIER_DECIMALS_MAX},
+    load::WorkAmount,
     thousands::{counted, with_commas},
 };
 
@@ -397,6 +398,20 @@ impl TaskList for ClaimTasks {
                 format!("the {decimals} decimals of {} that the table lists", self.claim.constant)
             }
         })
+    }
+
+    fn amount(&self, index: u64) -> Option<WorkAmount> {
+        if let Some((tasks, index)) = self.in_window(index) {
+            return tasks.amount(index);
+        }
+        match self.task(index)? {
+            Task::Digits(head) => OneTask(head).amount(0),
+            Task::Conversion(Conversion { decimals, .. })
+            | Task::Comparison(FileComparison { decimals, .. }) => {
+                Some(WorkAmount { count: decimals, unit: "decimals" })
+            }
+            _ => None,
+        }
     }
 
     fn difference(&self, index: u64, accepted: &Outcome, other: &Outcome) -> Option<String> {

@@ -7,10 +7,12 @@ use wire::{
     conclusion::{AnswerCounts, Conclusion, ConclusionKind},
     domain::Engine,
     formula::Formula,
+    job_work::JobSubject,
     limits::{
         EARLIER_DECIMALS_MAX, OUTCOME_OVERHEAD_BYTES_MAX, WITNESS_BYTES_PER_DIGIT_MAX,
         WITNESS_OVERHEAD_BYTES_MAX,
     },
+    load::WorkAmount,
 };
 
 use crate::{
@@ -28,6 +30,9 @@ use crate::{
 pub(crate) trait Decimals: Clone + Into<Task> + fmt::Debug + Send + Sync + 'static {
     /// Describes the task for display.
     fn summary(&self) -> String;
+
+    /// The number of digits after the point.
+    fn decimals(&self) -> u64;
 }
 
 /// Below this number of decimals, no product is long enough to benefit from a GPU.
@@ -108,6 +113,14 @@ impl<D: Decimals> TaskList for OneTask<D> {
 
     fn summary(&self, index: u64) -> Option<String> {
         (index == 0).then(|| self.0.summary())
+    }
+
+    fn subject(&self) -> JobSubject {
+        JobSubject { decimals: Some(self.0.decimals()), ..JobSubject::default() }
+    }
+
+    fn amount(&self, _index: u64) -> Option<WorkAmount> {
+        Some(WorkAmount { count: self.0.decimals(), unit: "decimals" })
     }
 
     fn difference(&self, _index: u64, accepted: &Outcome, other: &Outcome) -> Option<String> {

@@ -154,6 +154,10 @@ impl TaskKind for Digits {
 }
 
 impl Decimals for Digits {
+    fn decimals(&self) -> u64 {
+        self.decimals
+    }
+
     fn summary(&self) -> String {
         let Self { constant, decimals } = self;
         let plural = if *decimals == 1 { "" } else { "s" };

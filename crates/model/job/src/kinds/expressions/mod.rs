@@ -4,6 +4,7 @@
 //! If the text alone does not determine such a scan, the line's batch requests it, and the plan grows by stages
 //! (`waiting_lines.rs`).
 
+mod amount;
 mod answer;
 mod batch;
 mod classify;
@@ -33,6 +34,8 @@ mod scan_shape;
 mod scan_task;
 mod scan_value;
 mod scanned;
+mod search_marks;
+mod search_range;
 mod search_view;
 mod shared_line;
 mod source;
@@ -66,6 +69,7 @@ pub use scan_shape::ShapeFault;
 pub use scan_task::{ScanTask, ScanText};
 pub use scan_value::{CarriedValue, ScanValue, SignedBytes, ValueTotal};
 pub use scanned::{BlockEnd, BlockExtras, Point, ProbableHits, ScannedBlock, ScannedBlocks, UnsettledPoints};
+pub use search_range::SearchRange;
 pub use search_view::SearchView;
 pub use shared_line::{AGREE_DIGITS_DEFAULT, HITS_DEFAULT, WORK_DEFAULT};
 pub use uncertainty::Uncertainty;

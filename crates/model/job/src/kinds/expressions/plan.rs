@@ -2,10 +2,11 @@
 
 use std::{ops::Range, sync::Arc};
 
-use wire::limits::ATTACHED_FILE_BYTES_MAX;
+use wire::{job_work::JobSubject, limits::ATTACHED_FILE_BYTES_MAX, load::WorkAmount};
 
 use super::{
     Answer, Batch, ExpressionSource, Expressions,
+    amount::{expressions_amount, values_amount},
     batch::{answers_bytes_max, batch_bytes},
     fault::ExpressionsFault,
     line_assembler::LineAssembler,
@@ -23,6 +24,9 @@ use crate::{
         traits::{Assembler, TaskList},
     },
 };
+
+const STATEMENTS_SHOWN_MAX: usize = 5;
+const STATEMENT_SHOWN_CHARS_MAX: usize = 1000;
 
 /// The tasks of a job of expressions, before any stage.
 #[derive(Debug)]
@@ -151,6 +155,26 @@ impl TaskList for ExpressionPlan {
             }
             TaskLocation::Shared { unit, line, number } => line.summary(number, self.first_line(unit).text),
         })
+    }
+
+    fn subject(&self) -> JobSubject {
+        let shown = |text: &str| match text.char_indices().nth(STATEMENT_SHOWN_CHARS_MAX) {
+            Some((end, _)) => format!("{}…", &text[..end]),
+            None => text.to_owned(),
+        };
+        let lines = self.split.units.iter().flat_map(|unit| self.split.completed(unit));
+        JobSubject {
+            statements: lines.take(STATEMENTS_SHOWN_MAX).map(|line| shown(&line.statement)).collect(),
+            statement_count: self.split.expressions().into(),
+            decimals: None,
+        }
+    }
+
+    fn amount(&self, index: u64) -> Option<WorkAmount> {
+        match self.locate(index)? {
+            TaskLocation::Batch(unit) => Some(expressions_amount(unit.expressions())),
+            TaskLocation::Shared { line, number, .. } => values_amount(&line.task(number)),
+        }
     }
 
     fn difference(&self, index: u64, accepted: &Outcome, other: &Outcome) -> Option<String> {

@@ -12,7 +12,8 @@ use super::{
     point_names,
     scan_request::{ScanPasses, ScanRequest},
     scan_task::ScanTask,
-    scanned::ScannedBlock,
+    scanned::{Point, ScannedBlock},
+    search_marks::{MarkedCell, SearchMarks},
 };
 use crate::{
     file::quoted,
@@ -23,14 +24,15 @@ use crate::{
 const FOLLOWED_SEARCHES_MAX: usize = 64;
 
 /// What the unfinished searches of one job have found.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct SearchView {
     /// The search that has advanced most recently is last.
     searches: VecDeque<FollowedSearch>,
 }
 
-#[derive(Debug)]
-struct FollowedSearch {
+/// What one search has found.
+#[derive(Debug, Clone)]
+pub(super) struct FollowedSearch {
     /// The last task that was added.
     task: ScanTask,
     progress: SearchProgress,
@@ -38,6 +40,9 @@ struct FollowedSearch {
     has_gap: bool,
     /// Whether the listed hits are all hits so far.
     lists_all: bool,
+    /// The last of the hits that the outcomes list.
+    pub(super) latest_hits: VecDeque<Point>,
+    pub(super) marks: SearchMarks,
 }
 
 impl SearchView {
@@ -59,6 +64,7 @@ impl SearchView {
         }
         for (block, positions) in blocks.0.iter().zip(task.blocks()) {
             search.add_hits(block);
+            search.mark(block, *positions.start());
             search.has_gap |= block.unsettled.is_some();
             if !search.has_gap && *positions.end() >= lead_in {
                 search.progress.settled = Some(point_names::named(scan, &scan.point_at(*positions.end())));
@@ -73,11 +79,21 @@ impl SearchView {
     /// Returns the unfinished search that has advanced most recently.
     #[must_use]
     pub fn progress(&self) -> Option<&SearchProgress> {
-        self.searches.back().map(|search| &search.progress)
+        self.searches.back().map(FollowedSearch::progress)
+    }
+
+    /// Returns the unfinished search to which `task` belongs.
+    pub(super) fn search_of(&self, task: &ScanTask) -> Option<&FollowedSearch> {
+        self.searches.iter().rfind(|search| search.has_search_of(task))
     }
 }
 
-fn request_of(task: &ScanTask) -> Option<&ScanRequest> {
+/// Returns the count of hits before the first point, or `None` if the statement counts none.
+pub(super) fn first_count(scan: &Scan) -> Option<u64> {
+    matches!(scan.goal, Goal::Find | Goal::Count).then_some(0)
+}
+
+pub(super) fn request_of(task: &ScanTask) -> Option<&ScanRequest> {
     task.requested.as_ref().map(|part| part.request.request())
 }
 
@@ -86,18 +102,42 @@ impl FollowedSearch {
         let progress = SearchProgress {
             statement: quoted(task.statement.text()),
             settled: None,
-            count: matches!(scan.goal, Goal::Find | Goal::Count).then_some(0),
+            count: first_count(scan),
             hits: Vec::new(),
             grows: request_of(task)
                 .is_some_and(|request| request.is_open || request.summary.passes != ScanPasses::Independent),
         };
-        Self { task: task.clone(), progress, has_gap: false, lists_all: scan.goal == Goal::Find }
+        Self {
+            task: task.clone(),
+            progress,
+            has_gap: false,
+            lists_all: scan.goal == Goal::Find,
+            latest_hits: VecDeque::new(),
+            marks: SearchMarks::default(),
+        }
+    }
+
+    pub(super) fn progress(&self) -> &SearchProgress {
+        &self.progress
     }
 
     fn is_continued_by(&self, task: &ScanTask) -> bool {
-        self.task.last + 1 == task.first
-            && self.task.statement == task.statement
-            && request_of(&self.task) == request_of(task)
+        self.task.last + 1 == task.first && self.has_search_of(task)
+    }
+
+    fn has_search_of(&self, task: &ScanTask) -> bool {
+        self.task.statement == task.statement && request_of(&self.task) == request_of(task)
+    }
+
+    /// Notes the findings of the block that begins at `position`.
+    fn mark(&mut self, block: &ScannedBlock, position: u128) {
+        let unproven = block.unsettled.as_ref().map_or(0, |unsettled| unsettled.count);
+        self.marks.add(position, MarkedCell { hits: block.hits, unproven });
+        // A count lists only a sample of its hits.
+        if self.task.scan().is_some_and(|scan| scan.goal == Goal::Find) {
+            self.latest_hits.extend(block.listed.iter().cloned());
+            self.latest_hits.drain(..self.latest_hits.len().saturating_sub(SEARCH_HITS_SHOWN_MAX));
+        }
     }
 
     fn add_hits(&mut self, block: &ScannedBlock) {

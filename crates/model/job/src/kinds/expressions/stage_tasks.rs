@@ -2,9 +2,10 @@
 
 use std::{ops::Range, sync::Arc};
 
-use wire::limits::STAGE_TASKS_MAX;
+use wire::{limits::STAGE_TASKS_MAX, load::WorkAmount};
 
 use super::{
+    amount::{expressions_amount, values_amount},
     line_assembler::LineAssembler,
     line_stage::{LineAction, LineStage, StepTask},
     scan_description,
@@ -80,6 +81,13 @@ impl TaskList for StageTaskList {
             }
             StepTask::Resume(_) => format!("expression {}: `{}`", line.number, quoted(line.text)),
         })
+    }
+
+    fn amount(&self, index: u64) -> Option<WorkAmount> {
+        match self.locate(index)?.0 {
+            StepTask::Scan(task) => values_amount(&task.into()),
+            StepTask::Resume(_) => Some(expressions_amount(1)),
+        }
     }
 
     fn difference(&self, index: u64, accepted: &Outcome, other: &Outcome) -> Option<String> {

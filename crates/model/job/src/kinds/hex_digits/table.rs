@@ -5,6 +5,7 @@ use std::sync::Arc;
 use wire::{
     conclusion::{AnswerCounts, Conclusion, ConclusionKind},
     limits::{HEX_AFTER_MAX, HEX_DIGITS_MAX, HEX_GUARD_BITS_MAX, HEX_GUARD_BITS_MIN},
+    load::WorkAmount,
     thousands::with_commas,
 };
 
@@ -189,6 +190,11 @@ impl TaskList for WindowTasks {
         let last = with_commas(end_term - 1);
         let constant = self.constant;
         Some(format!("terms {first} to {last} of {constant} after {} hexadecimal digits", with_commas(after)))
+    }
+
+    fn amount(&self, index: u64) -> Option<WorkAmount> {
+        let HexTerms { first_term, end_term, .. } = self.window.task(index)?;
+        Some(WorkAmount { count: end_term - first_term, unit: "terms" })
     }
 
     fn difference(&self, index: u64, _accepted: &Outcome, other: &Outcome) -> Option<String> {

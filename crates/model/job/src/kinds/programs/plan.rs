@@ -7,6 +7,7 @@ use wire::{
     conclusion::{AnswerCounts, Conclusion},
     digest::{Digest, Domain},
     limits::PROGRAM_TASK_INPUT_BYTES_MAX,
+    load::WorkAmount,
 };
 
 use super::{
@@ -206,6 +207,14 @@ impl TaskList for ProgramTasks {
                 format!("{name} on the outputs of tasks {} to {}", tasks.start, tasks.end - 1)
             }
         })
+    }
+
+    fn amount(&self, index: u64) -> Option<WorkAmount> {
+        let count = match self.first.layout.step(index)? {
+            ProgramStep::Runs(runs) => runs.end - runs.start,
+            ProgramStep::Fold(_) => 1,
+        };
+        Some(WorkAmount { count, unit: "runs" })
     }
 
     fn difference(&self, index: u64, accepted: &Outcome, other: &Outcome) -> Option<String> {

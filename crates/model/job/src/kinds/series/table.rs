@@ -173,6 +173,10 @@ impl TaskKind for SeriesDigits {
 }
 
 impl Decimals for SeriesDigits {
+    fn decimals(&self) -> u64 {
+        self.decimals
+    }
+
     fn summary(&self) -> String {
         format!("{} decimals by two series of the job's own", with_commas(self.decimals))
     }

@@ -1,0 +1,5 @@
+//! Measures how busy a worker's cores and cards are, for its heartbeats.
+
+pub(crate) mod cards;
+pub(crate) mod process;
+mod window;
