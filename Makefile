@@ -36,7 +36,7 @@ demo: ## a million digits of pi, agreed on by an embedded cluster of three worke
 	$(CARGO) build --profile demo --locked --package quorate-coordinator $(GMP)
 	$(DEMO)/coordinator submit --embedded jobs/pi-digits.toml
 
-page: ## a cluster of three workers and a liar on this machine, and the page of their vote
+page: ## a cluster of three workers and a liar on this machine, and the page that shows them at work
 	@scripts/setup build
 	$(CARGO) build --profile demo --locked $(EXECUTABLES) $(GMP)
 	@scripts/page $(DEMO) $(DEMO)/page

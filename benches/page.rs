@@ -1,30 +1,32 @@
 //! Measures the cost of the gateway's status page for a cluster with a thousand workers and ten thousand
 //! jobs: `cargo bench -p quorate-benches --bench page`.
 //!
-//! It first counts the bytes that the page of a finished job downloads, on a cluster of its own with 200 workers that
-//! all vote on each of 2,000 tasks.
+//! It first times the first visit to a finished job, on a cluster of its own with 200 workers that all vote on each of 2,000
+//! tasks. `QUORATE_BASELINE` may name the `coordinator` of another version, which is then measured too.
 //!
-//! It then times the concurrent requests that the page sends every second. It decides checks
-//! alternately with the page closed and open, and compares the CPU time of the coordinator and the gateway.
-//! Last it reads the whole list of jobs, and reports the gateway's peak memory.
+//! It then sends the requests of the overview at the pace of the page. It decides checks alternately with the page closed and
+//! open, and compares the CPU time of the coordinator and the gateway. It counts the bytes for one viewer while a search
+//! keeps all workers busy. Last it reads the whole list of jobs, and reports the gateway's peak memory.
 //! Options: `--rounds N` (default 5), `--items N` (default 50000).
 
 use std::{
+    env,
     error::Error,
+    path::Path,
     fs,
     io::{Read, Write},
     net::TcpStream,
     process::ExitCode,
-    sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
-    thread::{self, Scope},
+    sync::{Mutex, PoisonError, mpsc::{Receiver, RecvTimeoutError, sync_channel}},
+    thread,
     time::{Duration, Instant},
 };
 
 use quorate_benches::{
     arguments::measure_with,
     cluster::{BenchCluster, LoadKind},
-    executable::{BackgroundProcess, build_with, command, cpu_s_of},
-    timing::{Rounds, quantile},
+    executable::{BackgroundProcess, build_with, command, command_at, cpu_s_of},
+    timing::Rounds,
 };
 use serde_json::Value;
 
@@ -33,8 +35,24 @@ const WORKERS: (usize, usize) = (4, 250);
 const JOBS: usize = 10_000;
 /// The number of concurrent job submissions.
 const CONCURRENT_SUBMITS: usize = 16;
-/// The routes that the page requests every second.
-const PAGE_ROUTES: [&str; 6] = ["jobs?limit=200", "workers", "members", "counts", "votes", "warnings"];
+/// What the overview polls: each route with its least pause in seconds, and the bytes a second below which a longer pause
+/// keeps it. They are those of `gateway/src/page/`.
+const PAGE_ROUTES: [(&str, f64, f64); 7] = [
+    ("overview", 1.0, f64::INFINITY),
+    ("outage", 1.0, f64::INFINITY),
+    ("timeline?seconds=60", 1.0, 90_000.0),
+    (WORK_ROUTE, 1.0, 10_000.0),
+    ("load", 2.0, 20_000.0),
+    ("units", 5.0, 10_000.0),
+    ("peers", 2.0, 10_000.0),
+];
+/// Stands for the route of the job that the overview names first.
+const WORK_ROUTE: &str = "work";
+/// It outlasts the measurement, and has tasks for all workers.
+const SEARCH: &str = "name = 'search'\nkind = 'expressions'\n[expressions]\ntasks = 100_000\n\
+                      check = ['find n in 1..=10^10: powmod(2, n, n) == 2 and n % 1000 == 1']\n";
+/// The time that the stream of tasks shows. Bytes are counted for this long, once the stream is full.
+const STREAM_SPAN: Duration = Duration::from_mins(1);
 /// The size of the job whose page is measured. Every worker votes on every task.
 const JOB_WORKERS: usize = 200;
 const JOB_TASKS: usize = 2_000;
@@ -42,8 +60,6 @@ const JOB_TASKS: usize = 2_000;
 const JOB_ROUTES: [&str; 6] =
     ["", "/summary", "/tasks?limit=25", "/ballots?limit=10", "/files/job.toml", "/files/value.txt"];
 const VIEWERS: usize = 4;
-const REFRESHES: usize = 20;
-const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 fn main() -> ExitCode {
     measure_with("page", 50_000, measure)
@@ -57,7 +73,7 @@ struct GatewayProcess {
 
 impl GatewayProcess {
     fn start(cluster: &BenchCluster) -> Result<Self, Box<dyn Error>> {
-        let mut gateway = command("quorate-gateway")?;
+        let mut gateway = command_at(&Path::new(cluster.client(&[]).get_program()).with_file_name("quorate-gateway"));
         gateway.args(["--listen", "127.0.0.1:0"]).env("XDG_STATE_HOME", cluster.dir().join("gateway"));
         let (process, line) =
             BackgroundProcess::start(cluster.add_connection_args(&mut gateway), "the cluster at http://")?;
@@ -114,32 +130,47 @@ impl GatewayProcess {
         Ok(bytes)
     }
 
-    /// Sends the page's requests concurrently, and returns the elapsed seconds.
-    fn refresh(&self) -> Result<f64, Box<dyn Error + Send + Sync>> {
-        let started = Instant::now();
+    /// Polls like an open overview while `work` runs. Returns the bytes of the answers.
+    fn watch(&self, work: impl FnOnce() -> Result<(), Box<dyn Error>>) -> Result<f64, Box<dyn Error>> {
+        let running = &Mutex::new(None);
         thread::scope(|scope| {
-            let requests = PAGE_ROUTES.map(|route| scope.spawn(move || self.get(route)));
-            requests.into_iter().try_for_each(|response| match response.join() {
-                Ok(response) => response.map(drop),
-                Err(_) => Err("a request thread panicked".into()),
-            })
-        })?;
-        Ok(started.elapsed().as_secs_f64())
+            let polls = PAGE_ROUTES.map(|route| {
+                let (open, closed) = sync_channel(1);
+                (open, scope.spawn(move || self.poll(route, running, &closed)))
+            });
+            work()?;
+            // Dropping its sender ends a poll.
+            let threads = polls.map(|(_, thread)| thread);
+            threads.into_iter().map(|thread| thread.join().map_err(|_| "a poll panicked")?.map_err(boxed)).sum()
+        })
     }
 
-    /// Refreshes every second until the returned sender is dropped. The returned receiver yields the duration
-    /// of each refresh in seconds.
-    fn watch<'s>(&'s self, scope: &'s Scope<'s, '_>) -> (Receiver<f64>, SyncSender<()>) {
-        let (sender, durations) = sync_channel(REFRESHES);
-        let (open, closed) = sync_channel(1);
-        scope.spawn(move || {
-            while let Err(RecvTimeoutError::Timeout) = closed.recv_timeout(REFRESH_INTERVAL) {
-                // Ignore errors. A failed refresh still costs CPU time, and the caller may not read the
-                // durations.
-                let _ = self.refresh().map(|took_s| sender.try_send(took_s));
+    /// `running` holds the id of the job that the overview names first.
+    fn poll(
+        &self,
+        (route, pause_s, bytes_per_s): (&str, f64, f64),
+        running: &Mutex<Option<String>>,
+        closed: &Receiver<()>,
+    ) -> Result<f64, Box<dyn Error + Send + Sync>> {
+        let mut total = 0.0;
+        loop {
+            let job = running.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let answer = match (route, job) {
+                (WORK_ROUTE, None) => String::new(),
+                (WORK_ROUTE, Some(job)) => self.get(&format!("jobs/{job}/work"))?,
+                _ => self.get(route)?,
+            };
+            if route == "overview" {
+                let first = &serde_json::from_str::<Value>(&answer)?["jobs"]["running"]["first"][0];
+                *running.lock().unwrap_or_else(PoisonError::into_inner) = first["job"].as_str().map(str::to_owned);
             }
-        });
-        (durations, open)
+            let bytes = f64::from(u32::try_from(answer.len())?);
+            total += bytes;
+            let pause = Duration::from_secs_f64(pause_s.max(bytes / bytes_per_s));
+            if closed.recv_timeout(pause) != Err(RecvTimeoutError::Timeout) {
+                return Ok(total);
+            }
+        }
     }
 
     fn submit(&self, first: usize) -> Result<(), Box<dyn Error + Send + Sync>> {
@@ -157,9 +188,10 @@ fn boxed(error: Box<dyn Error + Send + Sync>) -> Box<dyn Error> {
     error
 }
 
-fn measure_job_page() -> Result<(), Box<dyn Error>> {
+/// Returns the seconds of the first visit.
+fn measure_job_page(coordinator: &Path) -> Result<f64, Box<dyn Error>> {
     let dir = tempfile::tempdir()?;
-    let mut cluster = BenchCluster::start(dir.path())?;
+    let mut cluster = BenchCluster::of_release(coordinator, dir.path())?;
     cluster.add_worker(&["--copies", &JOB_WORKERS.to_string()])?;
     let gateway = GatewayProcess::start(&cluster)?;
     gateway.wait_for_workers(JOB_WORKERS).map_err(boxed)?;
@@ -179,15 +211,31 @@ fn measure_job_page() -> Result<(), Box<dyn Error>> {
     }
     let took_s = started.elapsed().as_secs_f64();
     let report_bytes = gateway.get("jobs/wide/files/report.json").map_err(boxed)?.len();
-    println!("a job with {JOB_WORKERS} workers and {JOB_TASKS} tasks");
+    println!("a job with {JOB_WORKERS} workers and {JOB_TASKS} tasks, on {}", coordinator.display());
     println!("  its page downloads {} kB; report.json has {} kB", bytes / 1000, report_bytes / 1000);
-    println!("  the first visit, for which the gateway fetches the results: {took_s:.1} s");
-    Ok(())
+    println!("  the first visit, for which the gateway fetches the results: {took_s:.2} s");
+    Ok(took_s)
+}
+
+fn measure_bytes(gateway: &GatewayProcess) -> Result<(), Box<dyn Error>> {
+    gateway.request("POST /api/v1/jobs", SEARCH).map_err(boxed)?;
+    thread::sleep(STREAM_SPAN);
+    let bytes = gateway.watch(|| {
+        thread::sleep(STREAM_SPAN);
+        Ok(())
+    })?;
+    let overview: Value = serde_json::from_str(&gateway.get("overview").map_err(boxed)?)?;
+    let rate = bytes / STREAM_SPAN.as_secs_f64() / 1e3;
+    println!("  one viewer, while {} workers are busy: {rate:.0} kB/s", overview["workers"]["busy"]);
+    gateway.request("POST /api/v1/jobs/search/stop", "").map(drop).map_err(boxed)
 }
 
 fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     build_with(&["quorate-gateway"])?;
-    measure_job_page()?;
+    let visit_s = measure_job_page(command("coordinator")?.get_program().as_ref())?;
+    if let Some(baseline) = env::var_os("QUORATE_BASELINE") {
+        println!("  this version / the baseline: {:.3}", visit_s / measure_job_page(baseline.as_ref())?);
+    }
     println!("{} workers, {JOBS} jobs", WORKERS.0 * WORKERS.1);
     let dir = tempfile::tempdir()?;
     let mut cluster = BenchCluster::start(dir.path())?;
@@ -207,18 +255,6 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     })
     .map_err(boxed)?;
 
-    let mut durations: Vec<f64> = thread::scope(|scope| {
-        let (durations, _open) = gateway.watch(scope);
-        durations.iter().take(REFRESHES).collect()
-    });
-    durations.sort_by(f64::total_cmp);
-    let shown_ms = |fraction| 1e3 * quantile(&durations, fraction).unwrap_or(f64::NAN);
-    println!(
-        "  one page refresh, with concurrent requests: p50 {:.0} ms, max {:.0} ms",
-        shown_ms(0.5),
-        shown_ms(1.0)
-    );
-
     let mut cpu = Rounds::default();
     for _ in 0..rounds {
         let mut times = Vec::new();
@@ -227,16 +263,18 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
                 Ok::<_, Box<dyn Error>>(cpu_s_of(cluster.coordinator_id())? + cpu_s_of(gateway.process.id())?)
             };
             let before_s = spent_s()?;
-            thread::scope(|scope| {
-                let _page = is_watched.then(|| gateway.watch(scope));
-                cluster.rate(LoadKind::Single, items)
-            })?;
+            let decide = || cluster.rate(LoadKind::Single, items).map(drop);
+            if is_watched {
+                gateway.watch(decide)?;
+            } else {
+                decide()?;
+            }
             times.push(Some(spent_s()? - before_s));
         }
         cpu.push(times);
     }
     println!("  CPU time per verdict, page open / page closed: {:.2}", cpu.ratio(1, 0).unwrap_or(f64::NAN));
-    // A page whose list is searched also reads all jobs.
+    measure_bytes(&gateway)?;
     let started = Instant::now();
     let viewers = thread::scope(|scope| {
         [(); VIEWERS]

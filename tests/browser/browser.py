@@ -168,6 +168,19 @@ class Browser:
             print(f"NOTICE: {selector} moved away from under a click")
         raise AssertionError(f"{CLICK_ATTEMPTS} clicks missed {selector}")
 
+    def point_at(self, expression: str) -> None:
+        """Moves the pointer to the middle of the element that an expression yields."""
+        x, y = self.run(f"""
+            const target = {expression};
+            target.scrollIntoView({{ block: "center" }});
+            const {{ x, y, width, height }} = target.getBoundingClientRect();
+            return [x + width / 2, y + height / 2];""")
+        self._command("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
+
+    def await_frames(self) -> None:
+        """Waits for two frames. A map is drawn anew in the frame after the one that has its new width."""
+        self.run("return new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done())))")
+
     def press(self, keys: str) -> None:
         """Presses keys one after the other, wherever the focus is."""
         strokes = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]

@@ -156,10 +156,11 @@ class Cluster:
         command, environment = self._command("coordinator", *arguments, "--state-dir", self._state("coordinator"))
         return subprocess.run(command, env=environment, check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout.strip()
 
-    def worker(self, name: str, *arguments: str) -> None:
+    def worker(self, name: str, *arguments: str) -> Process:
         """Starts a worker, and waits until it has joined."""
         joined = self.client("token", "--operator", name)
         own = ("--join", joined, "--name", name, "--threads", "1", "--state-dir", self._state(f"worker-{len(self._others)}"))
         worker = Process(*self._command("worker", *own, *arguments))
         self._others.append(worker)
         worker.wait_for("(joined)")
+        return worker

@@ -22,7 +22,7 @@ class Outage(unittest.TestCase):
         _, page = cluster.gateway()
         cluster.worker("ada")
         browser.size(*DESKTOP)
-        browser.open(page)
+        browser.open(page.replace("#", "coordinators#"))
         browser.wait(says("#members", "follows"))
         browser.wait(says("#summary", "1 of 1 workers"))
 
@@ -31,9 +31,13 @@ class Outage(unittest.TestCase):
         self.assertNotIn(survivor, browser.text("#outage-cause"))
         self.assertRegex(browser.text("#outage-source"), f"last state of {survivor}, whose newest entry is .* old")
         browser.reload()
+        browser.wait(says("#members", "waits"))
+        self.assertNotRegex(browser.text("#members"), "leads|follows")
+        browser.click("#home")
+        browser.wait(says("#timeline-remarks", "The tasks are not known"))
         browser.wait(says("#workers", "unknown"))
         browser.wait(says("#attention", "majority lost"))
-        for claim in ("All is well", "leads", "follows", "workers here", "Add a worker", "ada is missing"):
+        for claim in ("All is well", "leads", "follows", "workers here", "Add a worker", "ada is missing", "busy", "idle"):
             self.assertNotIn(claim, browser.text("body"))
         for screen in (PHONE, DESKTOP):
             browser.size(*screen)
@@ -42,7 +46,7 @@ class Outage(unittest.TestCase):
         browser.click("#workers a")
         browser.reload()
         browser.wait(says("#worker-state", "unknown"))
-        browser.click("#home")
+        browser.click("nav a[href='/coordinators']")
 
         cluster.start()
         browser.wait("document.querySelector('#outage').hidden")

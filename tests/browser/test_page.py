@@ -175,14 +175,16 @@ class Page(unittest.TestCase):
 
         # Questions are not among the jobs, so only the worker's record tells of this one.
         self.browser.reload()
-        self.browser.wait(says("#workers .bad", "alive, outvoted once"))
-        self.browser.wait(says("#last-votes", "dissents"))
+        self.browser.wait(says("#workers .bad", "idle, outvoted once"))
         # The core that computed the answer is named before it, where threads are pinned.
         self.assertEqual(self.browser.text("#attention li:last-child"), f"Worker {LONG_NAME} was outvoted once")
-        self.assertEqual(self.browser.run("return document.querySelectorAll('#workers .good').length"), 2)
+        self.assertEqual(self.browser.run("return document.querySelectorAll('#workers .bad').length"), 1)
         self.assert_fits()
         self.browser.size(*PHONE)
         self.assert_accessible()
+        self.browser.click("nav a[href='/jobs']")
+        self.browser.wait(says("#last-votes", "dissents"))
+        self.assert_fits()
 
     def test_results_lead_with_their_conclusion(self) -> None:
         self.open_with_workers("--programs")
@@ -270,7 +272,7 @@ class Page(unittest.TestCase):
         self.assert_fits()
         self.go_home()
         self.browser.wait(says("#jobs", "the vote needs more ballots"))
-        self.assertNotRegex(self.browser.text("#jobs"), "%|left")
+        self.assertNotRegex(self.browser.text("#jobs .head"), "%|left")
         self.assert_fits()
         # The slow workers would not end before their ballots.
         self.browser.click("#jobs a")
@@ -407,11 +409,13 @@ class Page(unittest.TestCase):
         self.assertIn("--data pi.txt --recheck", self.browser.text("#who-checked"))
 
     def test_the_coordinators_warnings_need_attention(self) -> None:
-        self.browser.open(self.cluster.page)
+        self.browser.open(self.cluster.page.replace("#", "coordinators#"))
         for count in (1, 2):
             member, address = self.cluster.member()
             self.browser.wait(f"document.querySelector('#members')?.textContent.match(/follows/g)?.length === {count}")
         member.end()
+        self.browser.wait(says("#attention", f"member away at {address}"))
+        self.go_home()
         self.browser.wait(says("#attention", f"member away at {address}"))
 
     def test_the_keyboard_and_a_phone_are_enough(self) -> None:
@@ -421,8 +425,8 @@ class Page(unittest.TestCase):
         self.browser.open(self.cluster.page)
         self.browser.wait(READY)
         self.browser.wait(says("#attention", "All is well"))
-        # The link to the overview, and the box.
-        self.browser.press(2 * TAB + "6 * 7" + ENTER)
+        # The five views, and the way to the box.
+        self.browser.press(6 * TAB + ENTER + "6 * 7" + ENTER)
         self.browser.wait(says("#answer .answer", "42"))
         self.assert_accessible()
         # The box's three buttons, the ready-made jobs, and their button.
@@ -432,7 +436,7 @@ class Page(unittest.TestCase):
         self.browser.press(TAB + "999 999" + ENTER)
         self.browser.wait(says("#found", "at decimal 762"))
         self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), 360)
-        self.browser.back()
+        self.browser.click("nav a[href='/jobs']")
         self.browser.wait(says("#votes", "votes a second, at most"))
         self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), 360)
         self.assertRegex(self.browser.run("return document.querySelector('#votes-curve').getAttribute('points')"), r"^0,[\d.]+ ")
@@ -573,6 +577,8 @@ class Page(unittest.TestCase):
 
     def test_the_address_holds_the_job_and_the_state_of_lists(self) -> None:
         self.open_with_workers()
+        self.browser.click("nav a[href='/workers']")
+        self.browser.wait(says("#workers", "ada"))
         self.browser.click("#workers-section th button")
         self.browser.click("#workers-section th button")
         self.browser.click("#workers-search")
@@ -585,12 +591,14 @@ class Page(unittest.TestCase):
         self.browser.press(2 * "\ue003")
         self.assertEqual(self.column("workers", 1), ["cai", "bea", "ada"])
 
+        self.go_home()
         self.paste_and_run("6 * 7\n1 > 2\n")
         self.browser.wait(OVER)
         self.browser.reload()
         self.browser.wait(OVER)
         self.browser.back()
-        self.browser.wait(says("#workers", "ada"))
+        self.browser.back()
+        self.browser.wait(says("#workers-section", "ada"))
         self.assertEqual(self.column("workers", 1), ["cai", "bea", "ada"])
 
         # Another gateway has another cookie, as if the address had been sent to somebody else.

@@ -40,7 +40,7 @@ class Peers(unittest.TestCase):
         browser = self.enterContext(Browser())
         cluster = self.enterContext(Cluster())
         browser.size(*DESKTOP)
-        browser.open(cluster.page)
+        browser.open(cluster.page.replace("#", "coordinators#"))
         browser.wait(says("#summary", "0 of 0 workers"))
         self.assertTrue(browser.run("return document.querySelector('#peers-section').hidden"))
 
@@ -51,10 +51,11 @@ class Peers(unittest.TestCase):
         answers = {"peers": fleet(next(peer for peer in listed if peer["name"] == "ada"))}
 
         browser.run(MOCK, answers, "/")
-        browser.wait(says("#peers-count", f"1 to 10 of {PEERS_MAX}"))
-        browser.wait(says("#peers", ODD_NAME))
         browser.wait(says("#attention", "Peer node-127 is missing"))
         browser.wait(says("#attention", "Peer node-126 cannot become a coordinator: its disk is full"))
+        browser.click("nav a[href='/coordinators']")
+        browser.wait(says("#peers-count", f"1 to 10 of {PEERS_MAX}"))
+        browser.wait(says("#peers", ODD_NAME))
         for screen in (DESKTOP, (780, 800), PHONE):
             browser.size(*screen)
             self.assertEqual(browser.overflowing(), [], screen)

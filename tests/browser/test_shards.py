@@ -23,7 +23,7 @@ class Shards(unittest.TestCase):
         browser = self.enterContext(Browser())
         cluster = self.enterContext(Cluster())
         browser.size(*DESKTOP)
-        browser.open(cluster.page)
+        browser.open(cluster.page.replace("#", "values#"))
         browser.wait(says("#summary", "0 of 0 workers"))
         self.assertTrue(browser.run("return document.querySelector('#shards-section').hidden"))
 

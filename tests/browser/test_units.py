@@ -49,7 +49,7 @@ def record(number: int, unit: str, **fields: object) -> dict[str, Any]:
 
 def fleet(workers: int, cores: int) -> list[dict[str, Any]]:
     """Workers whose cores have all passed."""
-    rest = {"faulty": [], "unknown": [], "unscreened": [], "screened_ms": NOW_MS - HOUR_MS}
+    rest = {"quarantined_engines": [], "faulty": [], "unknown": [], "unscreened": [], "screened_ms": NOW_MS - HOUR_MS}
     return [
         {"worker": key_of(number), "name": f"node-{number}", "pass": [f"core {core}" for core in range(cores)], **rest}
         for number in range(workers)
@@ -86,8 +86,7 @@ class Units(unittest.TestCase):
     def assert_usable(self) -> None:
         for size in (PHONE, DESKTOP):
             self.browser.size(*size)
-            # A map is drawn anew in the frame after the one that has its new width.
-            self.browser.run("return new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done())))")
+            self.browser.await_frames()
             self.assertEqual(self.browser.overflowing(), [], size)
             self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), size[0])
         self.assertEqual(self.browser.barriers(), [])
@@ -132,10 +131,11 @@ class Units(unittest.TestCase):
         self.assertEqual(gateway.wait_for(r"ended with \[(.*)\]"), f"core {core} of bea")
         self.browser.open(self.cluster.page)
         self.browser.wait(says("#attention li", f"core {core} of bea is in quarantine"))
+        self.browser.click("nav a[href='/workers']")
         self.browser.wait(says(".legend", "1 failed or in quarantine"))
         self.assertEqual(self.cells()["failed"], 1)
-        self.assertIn(f"core {core} in quarantine", self.browser.text("#workers"))
-        self.assertEqual(self.browser.text("#last-votes"), "", "a report is no vote")
+        self.browser.wait(says("#workers", f"core {core} in quarantine"))
+        self.assertEqual(self.browser.run("return fetch('/api/v1/votes').then((answer) => answer.json())"), [], "a report is no vote")
         series = [line for line in self.metrics().splitlines() if line.startswith("quorate_unit_quarantined")]
         self.assertRegex("\n".join(series), rf'^quorate_unit_quarantined{{worker="\w+",name="bea",unit="core {core}"}} 1$')
 
@@ -143,7 +143,7 @@ class Units(unittest.TestCase):
         self.browser.wait(says("#trouble", f"core {core} is in quarantine"))
         self.assertEqual(self.browser.text("h1#worker-title"), "bea")
         self.assertRegex(self.browser.text("#units tr"), rf"(?s)^core {core}\s+in quarantine: .*\sfail, ")
-        self.browser.back()
+        self.browser.click("#home")
         self.browser.wait("document.querySelector('#jobs a')")
         self.browser.click("#jobs a")
         self.browser.wait("document.querySelector('#job-result')?.hidden === false")
@@ -166,6 +166,8 @@ class Units(unittest.TestCase):
         self.browser.run(MOCK, {"units": {"unavailable": None, "workers": workers}}, "/")
         self.browser.wait(says("#attention li", f"core 23 of {ODD_NAME} is in quarantine: it was outvoted 3 times"))
         self.assertEqual(self.browser.text("#attention li + li"), "core 2 of node-30 has made 3 errors")
+        self.browser.click("nav a[href='/workers']")
+        self.browser.wait(f"{says('#units', 'core 23')} && {says('#workers', 'ada')}")
         self.assertEqual(self.cells(), {"failed": 1, "erring": 1, "unknown": 40, "unscreened": 40, "pass": 9_918})
         self.assertIn("3 of 1,200 (1\xa0in\xa0400)", self.browser.text("#units tr"))
         self.assertLess(self.browser.run("return document.querySelectorAll('#fleet *').length"), 200)
@@ -174,7 +176,7 @@ class Units(unittest.TestCase):
         self.assertTrue(box["y"] < 100 and box["width"] > 20, box)
 
         # The map is one stop of the keyboard, with the worst workers first.
-        self.browser.run("document.querySelector('#submit button').focus()")
+        self.browser.run("document.querySelector('#workers a').focus()")
         self.browser.press(TAB)
         self.assertEqual(self.focused(), f"{ODD_NAME}: 1 failed or in quarantine, 39 passed")
         self.browser.press(DOWN)
@@ -194,9 +196,10 @@ class Units(unittest.TestCase):
         workers[0]["pass"] = []
         workers[1]["unknown"] = [workers[1]["pass"].pop()]
         self.browser.run(MOCK, {"units": {"unavailable": None, "workers": workers}}, "/")
+        self.browser.wait(says("#attention", "not all results here are good"))
+        self.browser.click("#unknown-units a")
         self.browser.wait(says("#fleet-remarks", "leaves out 1 worker"))
-        self.browser.wait(says("#attention", "not all results below are good"))
-        self.browser.run(MOCK, {"units": {"unavailable": "its version is older", "workers": []}}, "/")
+        self.browser.run(MOCK, {"units": {"unavailable": "its version is older", "workers": []}}, "/workers")
         self.browser.wait(says("#fleet-remarks", "No units are known: its version is older."))
         self.assertEqual(self.browser.text("#fleet-map"), "")
 
@@ -207,6 +210,7 @@ class Units(unittest.TestCase):
         self.browser.open(self.cluster.page)
         self.browser.wait(says("#attention", "no answer has a majority"))
         self.cluster.worker("ada")
+        self.browser.click("nav a[href='/jobs']")
         self.browser.wait("document.querySelector('#jobs a.worker')")
         self.browser.click("#jobs a.worker")
         self.browser.wait(says("#hour-charts .bad", "dissent"))

@@ -3,7 +3,11 @@
 
 import { askForKey } from "./session.js";
 
-const WATCH_MS = 5_000;
+// How often something is read again. The pause is at least `interval_ms`. It grows with the answer, so that the reading stays
+// below `bytesPerSecond`, and it is at least `pauseFactor` times as long as the answer took.
+const PACE = { interval_ms: 5_000, bytesPerSecond: 25_000, pauseFactor: 0 };
+// A tab that nobody sees pauses this many times as long.
+const HIDDEN_FACTOR = 10;
 
 export async function request(path, options = {}) {
   const response = await fetch(path, options).catch(() => {
@@ -24,15 +28,35 @@ export async function request(path, options = {}) {
 
 export const json = async (path) => (await request(`/api/v1/${path}`)).json();
 
-// Passes the answer at `path` to `show` now and every few seconds, until the signal `closed` fires. A refusal is passed as
-// `{ error }`. Such answers grow with a fleet's units or shards, so they are read less often than the rest of the cluster.
-export async function watch(path, closed, show, interval = WATCH_MS) {
+// Calls `read` again and again until the signal `closed` fires. `read` may resolve to the number of bytes that it has read.
+export async function repeat(read, closed, pace) {
   if (closed.aborted) return;
-  const answer = await json(path).catch((error) => ({ error }));
-  if (closed.aborted) return;
-  setTimeout(watch, document.hidden ? 10 * interval : interval, path, closed, show, interval);
-  show(answer);
+  const { interval_ms, bytesPerSecond, pauseFactor } = { ...PACE, ...pace };
+  const began = performance.now();
+  // An error in one drawing must not end all later ones.
+  const bytes = await read().catch(reportError) ?? 0;
+  const pause_ms = Math.max(interval_ms, 1000 * bytes / bytesPerSecond, pauseFactor * (performance.now() - began));
+  const woken = new AbortController();
+  const wake = () => {
+    if (woken.signal.aborted) return;
+    woken.abort();
+    repeat(read, closed, pace);
+  };
+  setTimeout(wake, document.hidden ? HIDDEN_FACTOR * pause_ms : pause_ms);
+  if (document.hidden) document.addEventListener("visibilitychange", wake, { signal: woken.signal });
 }
+
+// Passes the answer at `path` to `show` now and then at this `pace`, until the signal `closed` fires. A refusal is passed as
+// `{ error }`.
+export const watch = (path, closed, show, pace) => repeat(async () => {
+  let text = "";
+  const answer = await request(`/api/v1/${path}`).then(async (response) => {
+    text = await response.text();
+    return JSON.parse(text);
+  }).catch((error) => ({ error }));
+  if (!closed.aborted) show(answer);
+  return text.length;
+}, closed, pace);
 
 // Sends a form as it is, and anything else as JSON.
 export async function post(path, body, signal) {

@@ -1,75 +1,41 @@
 // Lists what needs somebody's attention, or says that nothing does.
 
-import { isBadNews } from "./conclusion.js";
-import { element, jobLink, patch, say, withCode, withCommas, workerLink } from "./elements.js";
+import { element, jobLink, outvotedLinks, patch, say, withCode, workerLink } from "./elements.js";
 import { isStale } from "./outage.js";
 import { isPeerMissing } from "./peers.js";
-import { conditionOf, faultWords, isHeld } from "./units.js";
-import { counted, isDisputed, isOver } from "./words.js";
+import { faultsOf, quarantineOf } from "./standing.js";
+import { conditionOf, faultWords } from "./units.js";
 
 // Each kind of trouble gets this many lines, and a link to the rest.
 const LINES_MAX = 3;
-// A finished job needs attention for this long after its submission, and a dissent after its ballot.
+// A unit needs attention for this long after its last error.
 const RECENT_MS = 24 * 3_600_000;
-
-export const quarantineOf = (worker) => worker.standing.find(({ quarantine }) => quarantine)?.quarantine;
-export const isMissing = (worker) => !isStale() && (!worker.connected || worker.liveness !== "alive");
-export const isWaiting = ({ progress }) => !isOver(progress) && Boolean(progress.waiting);
-// An abandoned job is left out, because somebody has stopped it on purpose.
-export const endedBadly = ({ progress, conclusion }) => progress.state === "incomplete" || progress.state !== "abandoned" && isBadNews(conclusion);
-
-// The ways in which a worker was caught, such as "outvoted 2 times".
-export function faultsOf({ dissents, equivocations, standing }) {
-  const failedAudits = standing.reduce((sum, { failed_audits }) => sum + failed_audits, 0);
-  const counts = { "outvoted": dissents, "rejected by auditors": failedAudits, "caught signing two answers": equivocations };
-  return Object.entries(counts).filter(([, count]) => count).map(([fault, count]) => `${fault} ${count === 1 ? "once" : counted(count, "time")}`);
-}
-
-export const outvotedLinks = ({ outvoted }) => withCommas(outvoted.map((name) => workerLink(name)));
-
-export const wasWrong = (worker) => faultsOf(worker).length > 0;
-
-export const isSound = (worker) => !isMissing(worker) && !quarantineOf(worker) && !wasWrong(worker) && !worker.faulty_units.length;
-
-function workerState(worker) {
-  if (isStale()) return quarantineOf(worker) ? "in quarantine" : "unknown";
-  if (!worker.connected) return "gone";
-  if (quarantineOf(worker)) return "in quarantine";
-  return worker.draining ? "draining" : worker.liveness;
-}
-
-// Names a worker's first faulty units, such as "core 1 in quarantine".
-function unitFaultsOf({ faulty_units }) {
-  const named = faulty_units.slice(0, LINES_MAX).map((record) => `${record.unit} ${isHeld(record) ? "in quarantine" : "with errors"}`);
-  return faulty_units.length > LINES_MAX ? [...named, "and more"] : named;
-}
-
-export const workerWords = (worker) => [workerState(worker), ...faultsOf(worker), ...unitFaultsOf(worker)].join(", ");
 
 const aboutWorker = ({ worker, name }, text) => ["Worker ", workerLink(worker ?? name, name), ` ${text}`];
 
-function lines(items, describe, address, rest) {
-  const more = items.length - LINES_MAX;
+// Gives a list the form of the gateway's selections.
+const selection = (items) => ({ count: items.length, first: items.slice(0, LINES_MAX) });
+
+function lines({ count, first }, describe, address, rest) {
+  const more = count - first.length;
   const link = more > 0 ? [[element("a", { href: address }, `${more.toLocaleString()} more ${rest}`)]] : [];
-  return [...items.slice(0, LINES_MAX).map(describe), ...link];
+  return [...first.map(describe), ...link];
 }
 
-// Returns a sentence for each worker that gave a wrong answer, also to a question, which is not among the jobs. The
-// votes and the box's answer may name a worker before the list of workers does.
-function wrongWorkers({ workers, votes, outvotedInBox }) {
-  const listed = workers.filter(wasWrong);
-  const dissents = votes.filter(({ agrees, at_ms }) => agrees === false && Date.now() - at_ms < RECENT_MS);
-  const others = new Map([...dissents.map(({ worker_key, worker }) => [worker_key, worker]), ...outvotedInBox.map(({ worker, name }) => [worker, name])]);
-  for (const { worker } of listed) others.delete(worker);
-  return [
-    ...listed.filter((worker) => !quarantineOf(worker)).map((worker) => aboutWorker(worker, `was ${faultsOf(worker).join(", ")}`)),
-    ...[...others].map(([worker, name]) => aboutWorker({ worker, name }, "was outvoted")),
-  ];
+// The box's answer may name a wrong worker before the gateway's selections do.
+function outvotedInBoxOnly({ workers, outvotedInBox }) {
+  const listed = [...workers.outvoted.first, ...workers.quarantined.first].map(({ worker }) => worker);
+  return outvotedInBox.filter(({ worker }) => !listed.includes(worker)).slice(0, LINES_MAX);
+}
+
+export function warningLines({ error, warnings }) {
+  if (error) return [[`The cluster cannot be read: ${error.message}`]];
+  // The banner above the view has the warning about an outage.
+  return warnings.filter(({ title }) => !isStale() || title !== "state not current").map(({ title, details }) => [`Coordinator: ${title}: ${details}`]);
 }
 
 function troubles(cluster) {
-  const { jobs, workers, peers, warnings, faultyUnits } = cluster;
-  const recent = jobs.filter((job) => !isOver(job.progress) || job.age_ms < RECENT_MS);
+  const { jobs, workers, peers, faultyUnits } = cluster;
   const about = (job, text) => [jobLink(job.job, job.name), ...withCode(` ${text}`)];
   const ending = (job) => about(job, job.conclusion ? `– ${job.conclusion.sentence}` : "is incomplete");
   const dispute = (job) => job.outvoted.length ? [...about(job, "was disputed; outvoted: "), ...outvotedLinks(job)] : about(job, "has a dispute");
@@ -80,25 +46,25 @@ function troubles(cluster) {
   const missingSpares = peers.filter((peer) => peer.role === "spare" && isPeerMissing(peer));
   const hindered = peers.filter((peer) => peer.obstacle !== null && !isPeerMissing(peer));
   return [
-    ...lines(faultyUnits.filter(isUrgent), unitFault, "/?workers-show=faulty+units", "faulty units"),
-    // The banner above the view has the warning about an outage.
-    ...warnings.filter(({ title }) => !isStale() || title !== "state not current").map(({ title, details }) => [`Coordinator: ${title}: ${details}`]),
-    ...!isStale() && workers.every(isMissing) ? [["No worker is here, so nothing can be computed"]] : [],
-    ...lines(recent.filter(endedBadly), ending, "/?jobs-show=ended+badly", "ended badly"),
-    ...lines(recent.filter(isDisputed), dispute, "/?jobs-show=disputed", "disputed"),
-    ...lines(recent.filter(isWaiting), (job) => about(job, `is waiting: ${job.progress.waiting}`), "/?jobs-show=waiting", "waiting"),
-    ...lines(workers.filter(quarantineOf), quarantine, "/?workers-show=quarantined", "in quarantine"),
-    ...lines(wrongWorkers(cluster), (sentence) => sentence, "/?workers-show=outvoted", "gave wrong answers"),
-    ...lines(workers.filter(isMissing), (worker) => aboutWorker(worker, "is missing"), "/?workers-show=missing", "missing"),
-    ...lines(missingSpares, ({ words }) => [`Peer ${words.name} is missing`], "/?peers-show=missing", "peers missing"),
-    ...lines(hindered, ({ words }) => [`Peer ${words.name} ${words.obstacle}`], "/?peers-show=with+an+obstacle", "peers with an obstacle"),
+    ...lines(selection(faultyUnits.filter(isUrgent)), unitFault, "/workers?workers-show=faulty+units", "faulty units"),
+    ...warningLines(cluster),
+    ...!isStale() && !workers.here ? [["No worker is here, so nothing can be computed"]] : [],
+    ...lines(workers.quarantined, quarantine, "/workers?workers-show=quarantined", "in quarantine"),
+    ...lines(jobs.ended_badly, ending, "/jobs?jobs-show=ended+badly", "ended badly"),
+    ...lines(jobs.disputed, dispute, "/jobs?jobs-show=disputed", "disputed"),
+    ...lines(jobs.waiting, (job) => about(job, `is waiting: ${job.progress.waiting}`), "/jobs?jobs-show=waiting", "waiting"),
+    ...lines(workers.outvoted, (worker) => aboutWorker(worker, `was ${faultsOf(worker).join(", ")}`), "/workers?workers-show=outvoted", "gave wrong answers"),
+    ...outvotedInBoxOnly(cluster).map((worker) => aboutWorker(worker, "was outvoted")),
+    ...lines(workers.missing, (worker) => aboutWorker(worker, "is missing"), "/workers?workers-show=missing", "missing"),
+    ...lines(selection(missingSpares), ({ words }) => [`Peer ${words.name} is missing`], "/coordinators?peers-show=missing", "peers missing"),
+    ...lines(selection(hindered), ({ words }) => [`Peer ${words.name} ${words.obstacle}`], "/coordinators?peers-show=with+an+obstacle", "peers with an obstacle"),
   ];
 }
 
-// The line for a cluster without troubles. It is green only if the view below it shows no bad news, however old.
+// The line for a cluster without troubles. It is green only if the rest of the view shows no bad news, however old.
 function calm(at) {
-  const hasBadNews = at("attention").closest("#view")?.querySelector(":is(#answer, #fleet, .table) :is(.bad, .unsure)");
-  if (hasBadNews) return element("li", { class: "quiet" }, "The cluster needs no attention, but not all results below are good.");
+  const hasBadNews = at("attention").closest("#view")?.querySelector(":is(#answer, #jobs, #machines) :is(.bad, .unsure)");
+  if (hasBadNews) return element("li", { class: "quiet" }, "The cluster needs no attention, but not all results here are good.");
   return element("li", { class: "good" }, "All is well: nothing needs attention.");
 }
 
@@ -118,8 +84,8 @@ export function openAttention(at) {
     });
   }
   return (cluster) => {
-    const found = cluster.error ? [[`The cluster cannot be read: ${cluster.error.message}`]] : troubles(cluster);
-    patch(at("attention"), found.length || isStale() ? found.map((line) => element("li", {}, ...line)) : [calm(at)]);
-    at("first-worker").hidden = isStale() || !cluster.workers?.every(isMissing);
+    const found = cluster.error ? warningLines(cluster) : troubles(cluster);
+    patch(at("attention"), found.length || isStale() || !cluster.isComplete ? found.map((line) => element("li", {}, ...line)) : [calm(at)]);
+    at("first-worker").hidden = isStale() || cluster.workers?.here !== 0;
   };
 }

@@ -1,7 +1,8 @@
 // Shows the conclusion that the gateway gives for a job, a question or a certificate. The page draws none of its own.
 
 import { element, withCode } from "./elements.js";
-import { isDisputed, stateWord } from "./words.js";
+import { isStale } from "./outage.js";
+import { isDisputed, isOver, pace, stateWord } from "./words.js";
 
 // Each kind has a sign, so that none depends on its colour, and words for a sentence that begins with none.
 const KINDS = {
@@ -12,8 +13,6 @@ const KINDS = {
   undecided: { sign: "?", words: "undecided", colour: "unsure" },
 };
 
-export const isBadNews = (conclusion) => Boolean(conclusion) && !["holds", "value"].includes(conclusion.kind);
-
 // A sentence begins with the answer, as in "wrong: the first wrong decimal is 12".
 function split({ kind, sentence }) {
   const [, answer = KINDS[kind].words, reason = sentence] = sentence.match(/^([a-z ]{1,20}): (.*)/s) ?? [];
@@ -21,7 +20,7 @@ function split({ kind, sentence }) {
 }
 
 // The part of the sentence that is not in the headline.
-export const reasonOf = (conclusion) => split(conclusion).reason;
+const reasonOf = (conclusion) => split(conclusion).reason;
 
 // Returns the `text` and `colour` of a conclusion's headline. It is not green above a worker's wrong answer.
 function headline(conclusion, hasDissent) {
@@ -48,4 +47,13 @@ export const explanation = (conclusion) => [element("p", { class: "sentence" }, 
 export function drawConclusion(conclusion, hasDissent) {
   const { text, colour } = headline(conclusion, hasDissent);
   return [element("p", { class: `answer ${colour}` }, text), ...explanation(conclusion)];
+}
+
+// A finished job's conclusion with its remarks, or how far an open one is.
+export function drawResult(job) {
+  const { progress, conclusion, age_ms } = job;
+  const { text, colour } = jobHeadline(job);
+  const detail = conclusion ? reasonOf(conclusion) : isOver(progress) ? "" : isStale() ? "when last known" : pace(progress, age_ms);
+  const remarks = conclusion ? drawRemarks(conclusion) : [];
+  return element("div", {}, element("b", { class: colour }, text), element("small", {}, ...withCode(detail)), ...remarks);
 }

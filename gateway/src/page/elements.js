@@ -22,7 +22,7 @@ export function withCode(sentence) {
 export const jobLink = (job, name) => element("a", { href: `/jobs/${job}` }, name);
 
 // The address of the list of workers that match `text`.
-export const workerSearch = (text) => `/?${new URLSearchParams({ "workers-search": text })}`;
+export const workerSearch = (text) => `/workers?${new URLSearchParams({ "workers-search": text })}`;
 
 // A browser drops the names `.` and `..` from a path.
 export const workerAddress = (keyOrName) => /^\.{0,2}$/.test(keyOrName) ? workerSearch(keyOrName) : `/workers/${encodeURIComponent(keyOrName)}`;
@@ -32,10 +32,13 @@ export const workerLink = (keyOrName, name = keyOrName) => element("a", { class:
 
 export const withCommas = (parts) => parts.flatMap((part) => [", ", part]).slice(1);
 
+export const outvotedLinks = ({ outvoted }) => withCommas(outvoted.map((name) => workerLink(name)));
+
 // Replaces the view by a copy of a template, and returns a function that finds the copy's elements by id. An answer
 // that arrives after its view was left therefore changes nothing on the screen.
-export function mount(template) {
-  const view = element("div", {}, document.getElementById(template).content.cloneNode(true));
+export function mount(template, title) {
+  document.title = title ? `${title} · Quorate` : "Quorate";
+  const view = element("div", { class: template }, document.getElementById(template).content.cloneNode(true));
   document.getElementById("view").replaceChildren(view);
   return (id) => view.querySelector(`#${id}`);
 }
@@ -47,10 +50,10 @@ export function say(node, text, kind) {
 }
 
 // Replaces only the children that differ, so that the others keep their selection and focus. Rows, and elements with
-// an equal `data-key`, are patched in turn.
+// an equal `data-key`, are patched in turn. Returns false if it has to leave the children as they are.
 export function patch(parent, children) {
   // A click that has begun would be lost with its link.
-  if (parent.querySelector("a:active")) return;
+  if (parent.querySelector("a:active")) return false;
   const focused = parent.contains(document.activeElement) && document.activeElement.href;
   children.forEach((child, index) => {
     const shown = parent.children[index];
@@ -61,6 +64,7 @@ export function patch(parent, children) {
   });
   while (parent.children.length > children.length) parent.lastElementChild.remove();
   if (focused) [...parent.querySelectorAll("a")].find((link) => link.href === focused)?.focus({ preventScroll: true });
+  return true;
 }
 
 const ruler = document.createElement("canvas").getContext("2d");

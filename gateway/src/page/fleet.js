@@ -1,10 +1,10 @@
-// The overview's section on the fleet: the map of all units, and the list of the faulty ones.
+// The section on the fleet: the map of all units, and the list of the faulty ones.
 
 import { watch } from "./api.js";
 import { withCode, workerLink } from "./elements.js";
 import { addList, compare } from "./list.js";
 import { addMap, countCells } from "./map.js";
-import { RECORD_COLUMNS, conditionOf, placeOf, timeColumn, worstFirst } from "./units.js";
+import { RECORD_COLUMNS, conditionOf, isOfEngines, placeOf, timeColumn, worstFirst } from "./units.js";
 import { counted, duration } from "./words.js";
 
 const FAULTY = {
@@ -20,7 +20,7 @@ const FAULTY = {
 
 // Returns the records of all faulty units, each with its worker's `name`. The workers are polled more often than the
 // fleet but name only their first few such units, so their records replace the fleet's.
-function faultyUnits(fleetWorkers, workers) {
+export function faultyUnits(fleetWorkers, workers) {
   const named = (records, name) => records.map((record) => [`${record.worker} ${record.unit}`, { ...record, name }]);
   const records = new Map([
     ...fleetWorkers.flatMap(({ faulty, name }) => named(faulty, name)),
@@ -29,19 +29,13 @@ function faultyUnits(fleetWorkers, workers) {
   return worstFirst([...records.values()]);
 }
 
-function groupsOf(fleetWorkers, faulty) {
-  const groups = new Map(fleetWorkers.map((listed) => {
-    const conditions = ["pass", "unknown", "unscreened"].flatMap((condition) => listed[condition].map((unit) => [unit, condition]));
-    return [listed.worker, { name: listed.name, conditions: new Map(conditions) }];
-  }));
-  for (const record of faulty) {
-    if (!groups.has(record.worker)) groups.set(record.worker, { name: record.name, conditions: new Map() });
-    groups.get(record.worker).conditions.set(record.unit, conditionOf(record));
-  }
-  return [...groups].map(([worker, { name, conditions }]) => {
-    const cells = [...conditions].map(([unit, condition]) => ({ unit, condition, place: placeOf(unit) }));
-    return { worker, name, cells: cells.sort((one, other) => one.place - other.place), counts: countCells(cells) };
-  }).sort((one, other) => compare(one.name, other.name));
+function groupOf(listed) {
+  const { worker, name, faulty, quarantined_engines } = listed;
+  const cells = [
+    ...["pass", "unknown", "unscreened"].flatMap((condition) => listed[condition].map((unit) => ({ unit, condition }))),
+    ...faulty.map((record) => ({ unit: record.unit, condition: conditionOf(record) })),
+  ].map(({ unit, condition }) => ({ unit, condition: isOfEngines(unit, quarantined_engines) ? "failed" : condition, place: placeOf(unit) }));
+  return { worker, name, cells: cells.sort((one, other) => one.place - other.place), counts: countCells(cells) };
 }
 
 // Says what the map does not show: the age of its verdicts, and the workers that it leaves out.
@@ -56,38 +50,21 @@ function remarksOn(fleetWorkers, groups) {
   ].join(" ");
 }
 
-// Opens the section, and calls `onRead` whenever the fleet was read. Returns the function that shows it with the polled
-// workers. That function returns the records of the `faulty` units, and the `counts` of each worker's conditions.
-export function openFleet(at, closed, onRead) {
+// Opens the section. Returns a function that takes a worker's key, and counts its units by their conditions.
+export function openFleet(at, closed) {
   const setMap = addMap(at("fleet-map"), { isLinked: true }, closed);
   const setFaulty = addList(at("faulty-units"), FAULTY);
-  let fleet = null;
-  // What the map was drawn from.
-  let drawn = {};
-  let counts = new Map();
-  watch("units", closed, (answer) => {
-    fleet = answer;
-    onRead();
-  });
-
-  function draw(fleetWorkers, faulty) {
-    const groups = groupsOf(fleetWorkers, faulty);
-    counts = new Map(groups.map((group) => [group.worker, group.counts]));
-    setMap(groups);
-    const reason = fleet.error?.message ?? fleet.unavailable;
-    at("fleet-remarks").replaceChildren(...withCode(reason ? `No units are known: ${reason}.` : remarksOn(fleetWorkers, groups)));
-    at("fleet-remarks").className = fleet.error ? "unsure" : "quiet";
-  }
-
-  return (workers) => {
-    const fleetWorkers = fleet?.workers ?? [];
-    const faulty = faultyUnits(fleetWorkers, workers);
-    const faults = faulty.map((record) => `${record.worker} ${record.unit} ${conditionOf(record)}`).sort().join();
-    at("fleet").hidden = !fleet || !workers.length && !fleetWorkers.length;
+  let groups = [];
+  watch("units", closed, ({ workers = [], error, unavailable }) => {
+    const faulty = faultyUnits(workers, []);
+    const reason = error?.message ?? unavailable;
+    groups = workers.map(groupOf).sort((one, other) => compare(one.name, other.name));
+    at("fleet").hidden = !workers.length && !reason;
     at("faulty-units").hidden = !faulty.length;
     setFaulty(faulty);
-    if (fleet && (fleet !== drawn.fleet || faults !== drawn.faults)) draw(fleetWorkers, faulty);
-    drawn = { fleet, faults };
-    return { faulty, counts };
-  };
+    setMap(groups);
+    at("fleet-remarks").replaceChildren(...withCode(reason ? `No units are known: ${reason}.` : remarksOn(workers, groups)));
+    at("fleet-remarks").className = error ? "unsure" : "quiet";
+  }, { bytesPerSecond: 50_000 });
+  return (key) => groups.find(({ worker }) => worker === key)?.counts ?? {};
 }

@@ -1,13 +1,19 @@
 // The view at `/jobs/NAME-OR-ID`: a job's progress and votes, and then its verdict, answer and files.
 
-import { filePath, json, request } from "./api.js";
+import { filePath, json, request, watch } from "./api.js";
 import { drawCircle } from "./circle.js";
 import { explanation, jobHeadline } from "./conclusion.js";
+import { quotedDifferences, showDifferences } from "./differences.js";
 import { coloured, element, mount, patch, say, withCommas, workerLink } from "./elements.js";
 import { addPagedList } from "./list.js";
+import { ratesText } from "./load.js";
 import { isStale } from "./outage.js";
+import { drawReplicas, tint } from "./replicas.js";
 import { showScreening } from "./screening.js";
-import { showDifferences, showValue } from "./value.js";
+import { drawStrip } from "./strip.js";
+import { drawStatements, withoutStatement } from "./subject.js";
+import { openTimeline } from "./timeline.js";
+import { showValue } from "./value.js";
 import { followVotes, showEndedVotes } from "./vote.js";
 import { awaitsBallots, ballotColour, counted, dissents, duration, isOver, pace, stateWord, voter } from "./words.js";
 
@@ -24,17 +30,17 @@ function votesOf({ ballots, ballot_count }) {
   return element("span", {}, ...named, ballot_count > ballots.length ? ` and ${ballot_count - ballots.length} more` : "");
 }
 
-const TASKS = {
+const listOfTasks = (subject) => ({
   name: "tasks",
   columns: {
     task: { show: ({ index }) => index },
-    computes: { show: ({ summary }) => summary },
+    computes: { show: ({ summary }) => withoutStatement(summary, subject) },
     verdict: { show: (task) => coloured(verdictOf(task), task.verdict === "accepted" ? "agreed" : "bad") },
     votes: { show: votesOf },
     took: { show: ({ elapsed_s }) => seconds(elapsed_s) },
   },
   filterNames: ["disputed", "not accepted"],
-};
+});
 
 const BALLOTS = {
   name: "ballots",
@@ -55,7 +61,7 @@ function showStatus(at, status) {
   const words = [`${accepted.toLocaleString()} of ${tasks.toLocaleString()} tasks accepted`];
   if (progress.state !== "reconciled") words.unshift(stateWord(progress));
   if (superfluous) words.push(`${superfluous.toLocaleString()} not needed`);
-  if (search?.count) words.push(`hits so far: ${search.count.toLocaleString()}`);
+  if (search?.count && !status.hasStrip) words.push(`hits so far: ${search.count.toLocaleString()}`);
   if (search?.settled) words.push(`settled up to ${search.settled}`);
   if (disputes) words.push(`${disputes} disputed, ${corrections} corrected`);
   if (waiting) words.push(waiting);
@@ -64,8 +70,29 @@ function showStatus(at, status) {
   patch(at("conclusion"), conclusion ? explanation(conclusion) : []);
   say(at("job-state"), words.join("; "));
   at("job-progress").value = progress.permille;
-  at("job-progress").hidden = isOver(progress) || awaitsBallots(progress);
+  at("job-progress").hidden = isOver(progress) || awaitsBallots(progress) || Boolean(status.hasStrip);
   at("stop").hidden = isOver(progress);
+}
+
+function showSubject(at, subject) {
+  // The job file repeats the statements, or only names their file.
+  if (subject.statement_count && !at("statements").children.length) at("job-details").open = false;
+  patch(at("statements"), drawStatements(subject));
+}
+
+// Shows what the leader knows of an open job. `work` is absent if no leader tells it.
+function showWork(at, work) {
+  const { subject, strip, tasks = [], colour } = work ?? {};
+  const which = strip && subject.statement_count > 1 ? [element("p", {}, "Now searching ", element("code", {}, strip.statement))] : [];
+  const drawTask = (task) => element("div", { "data-key": "task" },
+    element("h3", {}, `Task ${task.task}: ${withoutStatement(task.summary, subject)}`), drawReplicas(task, { isLinked: true }));
+  at("job-strip").className = at("job-replicas").className = tint(colour);
+  patch(at("job-strip"), strip ? [...which, ...drawStrip(strip, { isBrief: false })] : []);
+  patch(at("job-replicas"), tasks.map(drawTask));
+  at("replicas-section").hidden = !tasks.length;
+  if (!work) return;
+  showSubject(at, subject);
+  showDifferences(at, work.differences, subject);
 }
 
 async function showQuestion(at, job) {
@@ -74,25 +101,25 @@ async function showQuestion(at, job) {
   at("question-section").hidden = false;
 }
 
-async function showVotes(at, { job_id, tasks, lists_tasks }) {
+async function showVotes(at, { job_id, tasks, lists_tasks, subject }) {
   if (!lists_tasks) {
     at("tasks-section").append(element("p", {}, `The votes on ${counted(tasks, "task")} are too many for this page; report.json has them.`));
     at("ballots-section").hidden = true;
     return;
   }
   const draw = (list) => addPagedList(at(`${list.name}-section`), list, (query) => json(`jobs/${job_id}/${list.name}?${new URLSearchParams(query)}`))();
-  const [, ballots] = await Promise.all([TASKS, BALLOTS].map(draw));
+  const [, ballots] = await Promise.all([listOfTasks(subject), BALLOTS].map(draw));
   at("ballots-section").hidden = ballots === 0;
 }
 
 async function showResult(at, status, followed) {
   const { job, submitted_ms } = status;
   const summary = await json(`jobs/${job}/summary`);
-  const { dissenters } = summary;
+  const { dissenters, subject } = summary;
   // The report may have a late dissent that the status lacks.
   if (dissenters.length) showStatus(at, { ...status, outvoted: dissenters.map(({ name }) => name) });
   const outvoted = dissenters.map(({ worker, name, where_first: [first] }) =>
-    element("span", {}, workerLink(worker, name), ` was outvoted${first?.place ? `, first at ${first.place}` : ""}.`));
+    element("span", {}, workerLink(worker, name), ` was outvoted${first?.place ? `, first at ${withoutStatement(first.place, subject)}` : ""}.`));
   const refused = (summary.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
   const failed = summary.first_with_reason.slice(0, 3).map(({ index, reason }) => `Task ${index}: ${reason}`);
   const submitted = new Date(submitted_ms).toLocaleString();
@@ -102,7 +129,8 @@ async function showResult(at, status, followed) {
   const stderr = summary.first_refused?.[0]?.stderr;
   if (stderr) at("trouble").children[outvoted.length].append(element("pre", { tabindex: 0 }, stderr));
   patch(at("circle"), drawCircle(summary.voters, summary.tasks));
-  showDifferences(at, dissenters);
+  showSubject(at, subject);
+  showDifferences(at, quotedDifferences(dissenters), subject);
   const [hasValue] = await Promise.all(summary.screening
     ? [showScreening(at, job, summary.screening)]
     : [showValue(at, job), showEndedVotes(at, summary, followed), showVotes(at, summary)]);
@@ -113,7 +141,7 @@ async function showResult(at, status, followed) {
 
 // Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
 export function openJob(nameOrId, closed) {
-  const at = mount("job-view");
+  const at = mount("job-view", nameOrId);
   let status = null;
   let events = null;
   // The tasks whose open votes were shown last.
@@ -138,6 +166,7 @@ export function openJob(nameOrId, closed) {
     if (!isOver(progress)) return;
     events?.close();
     over.abort();
+    showWork(at, null);
     conclude().then(() => showResult(at, status, followed)).catch((error) => at("job-state").append(`: ${error.message}`));
   }
 
@@ -163,9 +192,16 @@ export function openJob(nameOrId, closed) {
     at("job-state").className = "";
     advance(status.progress);
     showQuestion(at, status.job);
+    openTimeline(at("timeline"), closed, { job: status.job });
     if (isOver(status.progress)) return;
     follow();
-    followVotes(at, status, AbortSignal.any([closed, over.signal]), (tasks) => { followed = tasks; });
+    const ended = AbortSignal.any([closed, over.signal]);
+    followVotes(at, status, ended, (tasks) => { followed = tasks; });
+    watch(`jobs/${status.job}/work`, ended, ({ work, rates = [] }) => {
+      Object.assign(status, { rates, subject: work?.subject, hasStrip: Boolean(work?.strip) });
+      showWork(at, work);
+      showStatus(at, status);
+    }, { interval_ms: 1_000 });
   }
 
   at("stop").addEventListener("click", () => {
@@ -176,6 +212,7 @@ export function openJob(nameOrId, closed) {
   return () => {
     if (!status || isOver(status.progress)) return;
     const age_ms = Date.now() - status.submitted_ms;
-    say(at("job-times"), `Submitted ${duration(age_ms)} ago; ${isStale() ? "its progress is not known" : pace(status.progress, age_ms)}`);
+    const words = isStale() ? ["its progress is not known"] : [pace(status.progress, age_ms), ratesText(status.rates)];
+    say(at("job-times"), [`Submitted ${duration(age_ms)} ago`, ...words].filter(Boolean).join("; "));
   };
 }

@@ -1,5 +1,6 @@
 // A table that sorts, filters, searches and turns pages, with its state in the address.
 
+import { json, repeat } from "./api.js";
 import { element, patch, say } from "./elements.js";
 import { parameter, setParameter } from "./router.js";
 
@@ -12,11 +13,10 @@ export const compare = (one, other) => typeof one === "number" ? one - other : c
 //
 // - `name` is the id of the table's body, and the prefix of its parameters in the address.
 // - `columns` maps each heading to `{ show }`. A cell holds `show(row)`.
-// - `filterNames` are offered beside the search. A list without them has no search either.
+// - `filterNames` are offered beside the search. If the field is absent, the list has no search either.
 // - `pageRows` bounds the rows in the document.
-// - `onChange` is called when the user changes the list's state.
 // - `readPage({ search, show, sort, offset, limit })` returns `{ total, matching, rows }`, or a promise of that.
-export function addPagedList(section, { name, columns, filterNames, pageRows = 25, onChange }, readPage) {
+export function addPagedList(section, { name, columns, filterNames, pageRows = 25 }, readPage) {
   const state = (key) => parameter(`${name}-${key}`);
   let page = 0;
   let drawings = 0;
@@ -25,7 +25,6 @@ export function addPagedList(section, { name, columns, filterNames, pageRows = 2
     setParameter(`${name}-page`, "");
     setParameter(`${name}-${key}`, value);
     draw();
-    onChange?.();
   }
 
   function button(id, label, text, action) {
@@ -50,7 +49,7 @@ export function addPagedList(section, { name, columns, filterNames, pageRows = 2
     filter.value = filterNames.includes(state("show")) ? state("show") : "";
     search.addEventListener("input", () => change("search", search.value));
     filter.addEventListener("change", () => change("show", filter.value));
-    section.append(element("div", { class: "controls" }, search, filter));
+    section.append(element("div", { class: "controls" }, search, ...filterNames.length ? [filter] : []));
   }
   const table = element("table", { "aria-label": name }, element("thead", {}, element("tr", {}, ...headings)), body);
   section.append(element("div", { class: "table" }, table), element("div", { class: "controls" }, previous, next, count));
@@ -135,5 +134,8 @@ export function addList(section, list) {
   };
 }
 
-// Whether the address asks for anything but the first page of a list in its own order.
-export const isNarrowed = (name) => ["search", "show", "sort", "page"].some((key) => parameter(`${name}-${key}`));
+// Appends a list whose pages the gateway serves, and keeps it current until the signal `closed` fires.
+export function addServedList(section, list, closed, pace = { interval_ms: 1_000 }) {
+  const draw = addPagedList(section, list, (query) => json(`rows/${list.name}?${new URLSearchParams(query)}`));
+  repeat(async () => { await draw(); }, closed, pace);
+}

@@ -1,4 +1,4 @@
-// The overview's list of peers. The gateway words each row.
+// The list of peers. The gateway words each row.
 
 import { coloured, element } from "./elements.js";
 

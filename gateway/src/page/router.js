@@ -1,11 +1,15 @@
 // Keeps the view and its state in the address, so that both can be shared, reloaded and gone back to.
 
+import { movedPath } from "./history.js";
+
 let openView = null;
 let current = null;
 
 function show() {
   current?.abort();
   current = new AbortController();
+  const path = movedPath(location);
+  if (path !== location.pathname) history.replaceState(history.state, "", path + location.search);
   openView(location.pathname, current.signal);
 }
 

@@ -1,4 +1,4 @@
-// The overview's list of shards.
+// The list of shards.
 
 import { coloured } from "./elements.js";
 

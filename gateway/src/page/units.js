@@ -26,6 +26,7 @@ export function conditionOf({ verdict, quarantine, wrong_rounds, dissents }) {
 export const rankOf = (condition) => RANKS.indexOf(condition);
 export const isFault = (condition) => condition === "failed" || condition === "erring";
 export const isHeld = ({ quarantine }) => quarantine !== null;
+export const isOfEngines = (unit, engines) => engines.includes(unit.startsWith("gpu") ? "gpu" : "cpu");
 
 // A number that sorts cores before cards, and `core 2` before `core 10`.
 export const placeOf = (unit) => (unit.startsWith("gpu") ? 2 ** 16 : 0) + Number(unit.split(" ")[1] ?? 0);

@@ -1,15 +1,14 @@
 // Shows and searches a job's value. It is read in pieces, because it may have ten thousand million digits.
 
 import { readPart } from "./api.js";
-import { element, say, workerLink } from "./elements.js";
+import { element, say } from "./elements.js";
+import { decimalIn } from "./words.js";
 
 const SHOWN_BYTES = 2_000;
 const PIECE_BYTES = 4 << 20;
 // The number of characters shown on each side of a match.
 const AROUND = 30;
-const DIFFERENCES_MAX = 3;
 
-const decimalIn = (text) => Number(text?.match(/^decimal (\d[\d,_ ]*)$/i)?.[1].replace(/\D/g, ""));
 // Bytes that are not UTF-8 are decoded as U+FFFD. So is a last character that the end of the part cuts.
 const isBinary = (text) => text.includes("\0") || text.slice(0, -1).includes("\uFFFD");
 
@@ -75,18 +74,4 @@ export async function showValue(at, job, shownBytes = SHOWN_BYTES) {
     }
   });
   return true;
-}
-
-// Shows both answers where each of `dissenters` first differs from the accepted one.
-export function showDifferences(at, dissenters) {
-  const quoted = dissenters.map(({ worker, name, where_first }) => ({ worker, name, ...where_first.find(({ excerpts }) => excerpts) })).filter(({ excerpts }) => excerpts);
-  at("differences").replaceChildren(...quoted.slice(0, DIFFERENCES_MAX).map(({ worker, name, place, excerpts: { accepted, outvoted } }) => {
-    const same = [...accepted, ""].findIndex((sign, index) => sign !== outvoted[index]);
-    const row = (who, text, kind) => element("tr", {},
-      element("th", { scope: "row", class: kind }, who),
-      element("td", {}, element("code", {}, text.slice(0, same), element("mark", { class: kind }, text.slice(same, same + 1)), text.slice(same + 1))));
-    return element("table", { class: "difference" },
-      element("caption", {}, workerLink(worker, name), ` first differs at ${place}`),
-      element("tbody", {}, row("accepted", accepted, "agreed"), row("outvoted", outvoted, "bad")));
-  }));
 }

@@ -2,12 +2,13 @@
 
 import { json } from "./api.js";
 import { coloured, element, patch, say, workerLink } from "./elements.js";
+import { withoutStatement } from "./subject.js";
 import { counted } from "./words.js";
 
 const POLL_MS = 250;
 // The maximum number of ballots, of audits and of empty places that are drawn in a row.
 const PLACES_MAX = 12;
-// The votes of a longer job change too quickly to be read aloud.
+// The votes of a longer job change too quickly to be read aloud, or to be followed to their end.
 const TASKS_SPOKEN_MAX = 16;
 
 // An answer keeps this name when another one overtakes it.
@@ -35,17 +36,17 @@ function row(answer) {
       ...places(ballots_needed - ballots + Math.max(0, audits_needed - audits), () => element("li", { "aria-hidden": true }))));
 }
 
-function draw({ task, summary, answers, computing }) {
+function draw({ task, summary, answers, computing }, subject) {
   const waiting = computing?.length ? `Computing: ${computing.map(({ name }) => name).join(", ")}` : "Waiting for a worker";
   return element("div", { class: "vote", "data-key": task },
-    element("h3", {}, `Task ${task}: ${summary}`, ...answers.length > 1 ? [" ", coloured("(disputed)", "bad")] : []),
+    element("h3", {}, `Task ${task}: ${withoutStatement(summary, subject)}`, ...answers.length > 1 ? [" ", coloured("(disputed)", "bad")] : []),
     ...answers.map(row),
     ...computing ? [element("p", { class: "quiet" }, waiting)] : []);
 }
 
-function show(at, votes, tasks) {
+function show(at, votes, tasks, subject) {
   at("vote-section").hidden = !votes.length;
-  patch(at("open-votes"), votes.map(draw));
+  patch(at("open-votes"), votes.map((vote) => draw(vote, subject)));
   const spoken = tasks <= TASKS_SPOKEN_MAX ? votes[0]?.answers ?? [] : [];
   say(at("vote-spoken"), spoken.map((answer) => `${label(answer)}: ${count(answer)}.`).join(" "));
 }
@@ -67,12 +68,12 @@ function ended({ index, summary, digest, ballots }, quorum) {
 }
 
 // Shows how the votes on the `followed` tasks of a finished job have ended, and the first few that accepted nothing.
-export async function showEndedVotes(at, { job_id, tasks, policy, lists_tasks, first_unaccepted }, followed) {
-  const wanted = [...new Set([...lists_tasks ? followed : [], ...first_unaccepted.map(({ index }) => index)])].sort((one, other) => one - other);
+export async function showEndedVotes(at, { job_id, tasks, policy, first_unaccepted, subject }, followed) {
+  const wanted = [...new Set([...tasks <= TASKS_SPOKEN_MAX ? followed : [], ...first_unaccepted.map(({ index }) => index)])].sort((one, other) => one - other);
   // A task of an abandoned job may have no verdict.
   const read = (index) => json(`jobs/${job_id}/tasks/${index}`).catch((error) => error.status === 404 ? { ballots: [] } : Promise.reject(error));
   const voted = (await Promise.all(wanted.map(read))).filter(({ ballots }) => ballots.some(({ audit, late }) => !audit && !late));
-  show(at, voted.map((task) => ended(task, policy.quorum)), tasks);
+  show(at, voted.map((task) => ended(task, policy.quorum)), tasks, subject);
 }
 
 // Polls the open votes of a job until the signal `over` fires, and calls `onShown` with their tasks.
@@ -80,9 +81,13 @@ export async function followVotes(at, status, over, onShown) {
   // A failure is reported by the poll of the cluster.
   const votes = await json(`jobs/${status.job}/open-votes`).catch(() => []);
   if (over.aborted) return;
-  if (votes.length) {
-    show(at, votes, status.progress.tasks);
+  const { progress: { tasks }, subject, hasStrip } = status;
+  // A strip already shows which parts are under way.
+  if (hasStrip) {
+    show(at, votes.filter(({ answers }) => answers.length > 1), tasks, subject);
+  } else if (votes.length) {
+    show(at, votes, tasks, subject);
     onShown(votes.map(({ task }) => task));
   }
-  setTimeout(followVotes, document.hidden ? 10 * POLL_MS : POLL_MS, at, status, over, onShown);
+  setTimeout(followVotes, document.hidden ? 10 * POLL_MS : tasks > TASKS_SPOKEN_MAX ? 4 * POLL_MS : POLL_MS, at, status, over, onShown);
 }

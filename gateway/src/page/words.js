@@ -35,6 +35,11 @@ export function duration(ms) {
   return `${Math.floor(seconds / size)} ${unit}`;
 }
 
+export const briefDuration = (ms) => ms < 1000 ? `${ms}\u00a0ms` : ms < 100_000 ? `${(ms / 1000).toFixed(1)}\u00a0s` : duration(ms);
+
+// The number in a text such as "decimal 762", or NaN.
+export const decimalIn = (text) => Number(text?.match(/^decimal (\d[\d,_ ]*)$/i)?.[1].replace(/\D/g, ""));
+
 // Whether an open job's progress says nothing of what is left. It follows the fastest replica of each task, so it is
 // full while the vote still lacks ballots.
 export const awaitsBallots = ({ state, permille }) => state === "running" && permille >= 1000;
@@ -44,8 +49,10 @@ export function pace(progress, age_ms) {
   const { state, permille, waiting } = progress;
   if (state !== "running") return "every vote has ended";
   if (awaitsBallots(progress)) return "the vote needs more ballots";
+  // The share would cover only the stages so far.
+  if (progress.search?.grows) return "its end is not known";
   const left_ms = age_ms * (1000 - permille) / permille;
   // The last hundredth may be a single vote that waits.
-  const isGuess = waiting || progress.search?.grows || permille < 10 || permille > 990 || left_ms < 1000;
+  const isGuess = waiting || permille < 10 || permille > 990 || left_ms < 1000;
   return `${Math.floor(permille / 10)} %${isGuess ? "" : `, ${duration(left_ms)} left`}`;
 }

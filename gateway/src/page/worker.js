@@ -1,12 +1,14 @@
-// The view at `/workers/NAME-OR-KEY`: a worker's state, its units, its dissents over time, and its jobs.
+// The view at `/workers/NAME-OR-KEY`: a worker's state and load, its tasks, its units, its dissents over time, and its jobs.
 
 import { watch } from "./api.js";
-import { isSound, quarantineOf, workerWords } from "./attention.js";
 import { element, jobLink, mount, patch, say, workerSearch } from "./elements.js";
 import { drawHours } from "./hours.js";
 import { addList } from "./list.js";
+import { byteSize, drawCards, drawCores, memoryText, ratesText } from "./load.js";
 import { addMap, countCells } from "./map.js";
-import { RECORD_COLUMNS, conditionOf, faultWords, isFault, isHeld, placeOf, rateColumn, rateWords, timeColumn, worstFirst } from "./units.js";
+import { isSound, quarantineOf, workerWords } from "./standing.js";
+import { openTimeline } from "./timeline.js";
+import { RECORD_COLUMNS, conditionOf, faultWords, isFault, isHeld, isOfEngines, placeOf, rateColumn, rateWords, timeColumn, worstFirst } from "./units.js";
 import { counted, moment } from "./words.js";
 
 // The list of units has the others.
@@ -59,14 +61,25 @@ function troubles(worker, units) {
   ];
 }
 
-function facts({ worker, operator, engines, build, ballots, dissents }) {
-  const all = { operator, "computes on": engines.join(", "), outvoted: rateWords(dissents, ballots), version: build, key: worker };
-  return Object.entries(all).filter(([, value]) => value).flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]);
+const definitions = (all) => Object.entries(all).filter(([, value]) => value).flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]);
+
+const facts = ({ worker, operator, engines, build, ballots, dissents }) =>
+  definitions({ operator, "computes on": engines.join(", "), outvoted: rateWords(dissents, ballots), version: build, key: worker });
+
+function loadFacts(worker) {
+  const { load, memory_bytes, rates } = worker;
+  if (!load) return definitions({ load: "not reported", rate: ratesText(rates) });
+  return definitions({
+    cores: drawCores(worker),
+    cards: load.cards.length > 0 && element("div", {}, ...drawCards(worker)),
+    memory: `${memoryText(worker)} in use${memory_bytes ? `; ${byteSize(memory_bytes)} for tasks` : ""}`,
+    rate: ratesText(rates) || "–",
+  });
 }
 
 // Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
 export function openWorker(nameOrKey, closed) {
-  const at = mount("worker-view");
+  const at = mount("worker-view", nameOrKey);
   const setMap = addMap(at("worker-map"), { isLinked: false }, closed);
   const setUnits = addList(at("worker-units"), UNITS);
   const setHours = addList(at("dissenting-hours"), HOURS);
@@ -85,13 +98,15 @@ export function openWorker(nameOrKey, closed) {
 
   function show({ worker, unavailable, units, hours, jobs }) {
     const sorted = worstFirst(units);
+    const heldEngines = worker.standing.filter(({ quarantine }) => quarantine).map(({ engine }) => engine);
     const cells = units.toSorted((one, other) => placeOf(one.unit) - placeOf(other.unit))
-      .map((record) => ({ unit: record.unit, condition: conditionOf(record) }));
+      .map((record) => ({ unit: record.unit, condition: isOfEngines(record.unit, heldEngines) ? "failed" : conditionOf(record) }));
     document.title = `${worker.name} · Quorate`;
     say(at("worker-title"), worker.name);
     showState();
     patch(at("trouble"), troubles(worker, sorted).map((sentence) => element("li", {}, sentence)));
     patch(at("facts"), facts(worker));
+    patch(at("load"), loadFacts(worker));
     say(at("readmit").querySelector("code"), `coordinator readmit ${worker.worker.slice(0, 8)}`);
     say(at("no-units"), units.length ? "" : `No units are known: ${unavailable ?? "the worker has named none"}.`);
     at("namesakes").hidden = true;
@@ -111,6 +126,7 @@ export function openWorker(nameOrKey, closed) {
     shown = answer.worker;
     if (answer.error) showRefusal(answer.error);
     else show(answer);
-  });
+  }, { interval_ms: 2_000 });
+  openTimeline(at("timeline"), closed, { worker: nameOrKey });
   return showState;
 }

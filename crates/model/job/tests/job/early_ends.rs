@@ -1,7 +1,7 @@
 //! Tests which tasks an end makes superfluous, that no answer depends on them, and the view of a running search.
 
 use job::{
-    JobSpec, SearchView,
+    JobSpec, SearchRange, SearchView,
     answers::Version,
     expressions::{
         BlockEnd, Refusal, RefusalKind, ScannedBlock, ScannedBlocks, Uncertainty, UnsettledPoints,
@@ -12,6 +12,7 @@ use job::{
 };
 use wire::{
     conclusion::{Conclusion, ConclusionKind},
+    job_work::PartState,
     limits::SEARCH_HITS_SHOWN_MAX,
     status::JobState,
 };
@@ -129,6 +130,27 @@ fn viewed(plan: &Plan, tasks: &[u64], block_at: impl Fn(i128) -> ScannedBlock) -
         view.progress().map(wire::status::SearchProgress::describe).unwrap_or_default()
     };
     tasks.iter().map(add).collect()
+}
+
+#[test]
+fn a_strip_places_parts_and_hits_and_takes_no_hits_of_another_search() {
+    let plan = plan(&["find n in 0..40: n % 12 == 11", "find n in 0..40: n == 50"], Version::Seventh);
+    let task = |index| plan.task(index).expect("a task");
+    let mut view = SearchView::default();
+    for index in 0..3 {
+        view.add(&task(index), &outcome(&plan, index, |n| hit_if(n % 12 == 11, n)));
+    }
+    let parts = [(task(0), PartState::Settled), (task(3), PartState::Disputed)];
+    let strip = SearchRange::up_to(&task(3)).expect("a range").strip(parts.into_iter(), &view);
+    let parts: Vec<_> = strip.parts.iter().map(|part| (part.place, &*part.first, part.state)).collect();
+    assert_eq!(parts, [(0, "n = 0", PartState::Settled), (750_000, "n = 30", PartState::Disputed)]);
+    assert_eq!(strip.last, "n = 39");
+    assert_eq!(strip.findings.hits, ["11", "23"]);
+    assert_eq!(strip.findings.marks.iter().map(|mark| mark.place).collect::<Vec<_>>(), [275_000, 575_000]);
+
+    let other = SearchRange::up_to(&task(7)).expect("a range").strip([(task(4), PartState::Waiting)].into_iter(), &view);
+    assert_eq!(other.parts.len(), 1);
+    assert_eq!((other.findings.count, other.findings.marks), (Some(0), Vec::new()));
 }
 
 #[test]
