@@ -12,12 +12,15 @@
 use std::{
     env,
     error::Error,
-    path::Path,
     fs,
     io::{Read, Write},
     net::TcpStream,
+    path::Path,
     process::ExitCode,
-    sync::{Mutex, PoisonError, mpsc::{Receiver, RecvTimeoutError, sync_channel}},
+    sync::{
+        Mutex, PoisonError,
+        mpsc::{Receiver, RecvTimeoutError, sync_channel},
+    },
     thread,
     time::{Duration, Instant},
 };
@@ -73,7 +76,8 @@ struct GatewayProcess {
 
 impl GatewayProcess {
     fn start(cluster: &BenchCluster) -> Result<Self, Box<dyn Error>> {
-        let mut gateway = command_at(&Path::new(cluster.client(&[]).get_program()).with_file_name("quorate-gateway"));
+        let mut gateway =
+            command_at(&Path::new(cluster.client(&[]).get_program()).with_file_name("quorate-gateway"));
         gateway.args(["--listen", "127.0.0.1:0"]).env("XDG_STATE_HOME", cluster.dir().join("gateway"));
         let (process, line) =
             BackgroundProcess::start(cluster.add_connection_args(&mut gateway), "the cluster at http://")?;
@@ -141,7 +145,10 @@ impl GatewayProcess {
             work()?;
             // Dropping its sender ends a poll.
             let threads = polls.map(|(_, thread)| thread);
-            threads.into_iter().map(|thread| thread.join().map_err(|_| "a poll panicked")?.map_err(boxed)).sum()
+            threads
+                .into_iter()
+                .map(|thread| thread.join().map_err(|_| "a poll panicked")?.map_err(boxed))
+                .sum()
         })
     }
 
@@ -162,7 +169,8 @@ impl GatewayProcess {
             };
             if route == "overview" {
                 let first = &serde_json::from_str::<Value>(&answer)?["jobs"]["running"]["first"][0];
-                *running.lock().unwrap_or_else(PoisonError::into_inner) = first["job"].as_str().map(str::to_owned);
+                *running.lock().unwrap_or_else(PoisonError::into_inner) =
+                    first["job"].as_str().map(str::to_owned);
             }
             let bytes = f64::from(u32::try_from(answer.len())?);
             total += bytes;

@@ -2,6 +2,7 @@
 
 import { element, withCode } from "./elements.js";
 import { isStale } from "./outage.js";
+import { reasonWithoutStatement } from "./subject.js";
 import { isDisputed, isOver, pace, stateWord } from "./words.js";
 
 // Each kind has a sign, so that none depends on its colour, and words for a sentence that begins with none.
@@ -40,8 +41,9 @@ export function jobHeadline(job) {
 export const drawRemarks = ({ remarks }) =>
   remarks.length ? [element("ul", { class: "remarks", "aria-label": "Remarks" }, ...remarks.map((remark) => element("li", {}, ...withCode(remark))))] : [];
 
-// Returns the elements that follow the headline.
-export const explanation = (conclusion) => [element("p", { class: "sentence" }, ...withCode(reasonOf(conclusion))), ...drawRemarks(conclusion)];
+// Returns the elements that follow the headline. If the `subject` of a job is given, it stands above them.
+export const explanation = (conclusion, subject) =>
+  [element("p", { class: "sentence" }, ...withCode(reasonWithoutStatement(reasonOf(conclusion), subject))), ...drawRemarks(conclusion)];
 
 // Returns the headline and its explanation, for the box.
 export function drawConclusion(conclusion, hasDissent) {

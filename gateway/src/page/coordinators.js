@@ -1,11 +1,12 @@
-// The view at `/coordinators`: their warnings, the members of the group, and the peers.
+// The view at `/coordinators`: their warnings, the ledger, the members of the group, and the peers.
 
 import { watch } from "./api.js";
 import { warningLines } from "./attention.js";
-import { coloured, element, mount, patch } from "./elements.js";
+import { coloured, definitions, element, mount, patch } from "./elements.js";
 import { addList } from "./list.js";
 import { isStale } from "./outage.js";
 import { PEERS } from "./peers.js";
+import { moment } from "./words.js";
 
 function memberState({ leads, reached, votes, behind }) {
   if (leads) return "leads";
@@ -24,6 +25,9 @@ const MEMBERS = {
     term: { value: ({ term }) => term },
   },
 };
+
+const ledgerFacts = ({ position, entry, head }) =>
+  definitions({ "entries in the ledger": (position + 1).toLocaleString(), "newest entry": moment(entry.at_ms), "signed by": head.head.coordinator });
 
 // Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
 export function openCoordinators(closed) {
@@ -49,6 +53,7 @@ export function openCoordinators(closed) {
       show();
     }, { interval_ms: 1_000, bytesPerSecond: 50_000 });
   }
+  watch("ledger/last", closed, (last) => patch(at("ledger"), last.error ? [] : ledgerFacts(last)));
   return (polled) => {
     overview = polled;
     show();

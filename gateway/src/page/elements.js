@@ -34,6 +34,10 @@ export const withCommas = (parts) => parts.flatMap((part) => [", ", part]).slice
 
 export const outvotedLinks = ({ outvoted }) => withCommas(outvoted.map((name) => workerLink(name)));
 
+// Returns the children of a `dl`. Terms without a value are left out.
+export const definitions = (all) =>
+  Object.entries(all).filter(([, value]) => value).flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]);
+
 // Replaces the view by a copy of a template, and returns a function that finds the copy's elements by id. An answer
 // that arrives after its view was left therefore changes nothing on the screen.
 export function mount(template, title) {

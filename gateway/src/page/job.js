@@ -67,7 +67,7 @@ function showStatus(at, status) {
   if (waiting) words.push(waiting);
   const { text, colour } = jobHeadline(status);
   say(at("verdict"), text, colour);
-  patch(at("conclusion"), conclusion ? explanation(conclusion) : []);
+  patch(at("conclusion"), conclusion ? explanation(conclusion, status.subject) : []);
   say(at("job-state"), words.join("; "));
   at("job-progress").value = progress.permille;
   at("job-progress").hidden = isOver(progress) || awaitsBallots(progress) || Boolean(status.hasStrip);
@@ -117,7 +117,9 @@ async function showResult(at, status, followed) {
   const summary = await json(`jobs/${job}/summary`);
   const { dissenters, subject } = summary;
   // The report may have a late dissent that the status lacks.
-  if (dissenters.length) showStatus(at, { ...status, outvoted: dissenters.map(({ name }) => name) });
+  if (dissenters.length) status.outvoted = dissenters.map(({ name }) => name);
+  status.subject = subject;
+  showStatus(at, status);
   const outvoted = dissenters.map(({ worker, name, where_first: [first] }) =>
     element("span", {}, workerLink(worker, name), ` was outvoted${first?.place ? `, first at ${withoutStatement(first.place, subject)}` : ""}.`));
   const refused = (summary.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);

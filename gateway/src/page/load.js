@@ -1,6 +1,7 @@
 // Words and draws the load of workers and the rates of jobs, with the figures that `coordinator workers` prints.
 
 import { element } from "./elements.js";
+import { counted } from "./words.js";
 
 const SCALES = [[1e12, "T"], [1e9, "G"], [1e6, "M"], [1e3, "k"]];
 
@@ -31,7 +32,7 @@ export function gauge(permille, ...words) {
 
 export function drawCores({ load }) {
   const permille = load?.busy_permille ?? null;
-  return permille === null ? element("span", {}, "–") : gauge(permille, `${percent(permille)} of ${load.cores}`);
+  return permille === null ? element("span", {}, "–") : gauge(permille, `${percent(permille)} of ${counted(load.cores, "core")}`);
 }
 
 // Returns an element for each card of a worker.

@@ -1,6 +1,6 @@
 // Words how a worker stands: whether it is here and busy, and whether it was ever wrong.
 
-import { coloured } from "./elements.js";
+import { coloured, element } from "./elements.js";
 import { isStale } from "./outage.js";
 import { isHeld } from "./units.js";
 import { counted } from "./words.js";
@@ -40,5 +40,6 @@ export const workerWords = (worker) => [workerState(worker), ...faultsOf(worker)
 
 export function drawState(worker) {
   const kind = !isSound(worker) ? "bad" : workerState(worker) === "busy" ? "good" : "quiet";
-  return coloured(workerWords(worker), quarantineOf(worker) ? "bad badge" : kind);
+  const state = workerState(worker);
+  return element("span", { class: kind }, quarantineOf(worker) ? coloured(state, "bad badge") : state, workerWords(worker).slice(state.length));
 }

@@ -15,3 +15,12 @@ export function drawStatements({ statements, statement_count }, shownMax = Infin
 
 // Takes the statement out of a text such as "n = 1 to 500 of `…`", if the job has no other.
 export const withoutStatement = (text, subject) => subject?.statement_count === 1 ? text.replace(/(?: of|:) `.*`/, "") : text;
+
+// The same for the sentence of a conclusion, such as "`…` is 42".
+export function reasonWithoutStatement(reason, subject) {
+  const [quote, quoted] = reason.match(/`([^`]+)`/) ?? [];
+  const [statement] = subject?.statement_count === 1 ? subject.statements : [];
+  if (!quote || !(quoted.endsWith("…") ? statement?.includes(quoted.slice(0, -1)) : statement?.endsWith(quoted))) return reason;
+  if (reason === quote) return "";
+  return reason.startsWith(`${quote} is `) ? reason.slice(`${quote} is `.length) : reason.replace(quote, "this statement");
+}

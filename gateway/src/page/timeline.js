@@ -27,6 +27,7 @@ function drawLegend(jobs, frame) {
     ...named.slice(0, JOBS_NAMED_MAX).map(({ job, name, colour }) => swatch(colour, jobLink(job, name))),
     ...named.length > JOBS_NAMED_MAX ? [element("li", {}, `${named.length - JOBS_NAMED_MAX} more`)] : [],
     ...frame.querySelector(`.${tint(null)}`) ? [swatch(null, "questions, or several jobs")] : [],
+    ...frame.querySelector(".cancelled") ? [element("li", {}, element("span", { class: "swatch cancelled" }), "cancelled")] : [],
     ...Object.entries(MARKS).filter(([name]) => frame.querySelector(`.mark.${name}`)).map(([name, { words }]) =>
       element("li", {}, shape("svg", { width: 20, height: 20, "aria-hidden": true }, drawMark(name, 50, 50)), words)),
   ];

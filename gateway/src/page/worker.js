@@ -1,7 +1,7 @@
 // The view at `/workers/NAME-OR-KEY`: a worker's state and load, its tasks, its units, its dissents over time, and its jobs.
 
 import { watch } from "./api.js";
-import { element, jobLink, mount, patch, say, workerSearch } from "./elements.js";
+import { definitions, element, jobLink, mount, patch, say, workerSearch } from "./elements.js";
 import { drawHours } from "./hours.js";
 import { addList } from "./list.js";
 import { byteSize, drawCards, drawCores, memoryText, ratesText } from "./load.js";
@@ -60,8 +60,6 @@ function troubles(worker, units) {
     ...more > 0 ? [`and ${counted(more, "more unit")}`] : [],
   ];
 }
-
-const definitions = (all) => Object.entries(all).filter(([, value]) => value).flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]);
 
 const facts = ({ worker, operator, engines, build, ballots, dissents }) =>
   definitions({ operator, "computes on": engines.join(", "), outvoted: rateWords(dissents, ballots), version: build, key: worker });

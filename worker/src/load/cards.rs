@@ -31,7 +31,7 @@ impl WorkRoute {
             Self::Declined => "it could not compute a task of the running job",
             Self::CoresSooner => "the cores are expected to end the running tasks sooner",
             Self::LeasedForCores => "the vote has asked this worker for ballots of its CPU",
-            Self::NoKernel => "the running tasks have no kernel for a card",
+            Self::NoKernel => "no kernel computes tasks of this kind or size",
             Self::Card(_) => "the worker's other cards have all its tasks",
             Self::Audit => "the cores run the worker's audits",
             Self::Short => "the running tasks are too short for a card",

@@ -35,7 +35,9 @@ pub(super) struct ConnectedWorker {
     memory_bytes: Option<u64>,
     /// The cores and cards that the worker named, sorted.
     units: Vec<UnitIdentity>,
-    /// What its last heartbeat said.
+    /// The time of its last heartbeat.
+    heard_ms: Option<u64>,
+    /// What its heartbeats have last said.
     load: Option<WorkerLoad>,
     /// Whether the worker announced that it is shutting down.
     is_leaving: bool,
@@ -61,6 +63,7 @@ impl ConnectedWorker {
             bundles: 0,
             memory_bytes,
             units,
+            heard_ms: None,
             load: None,
             is_leaving: false,
             drops_caches,
@@ -91,8 +94,19 @@ impl ConnectedWorker {
         self.units[first..].iter().map(|identity| identity.unit)
     }
 
-    pub(super) fn set_load(&mut self, load: WorkerLoad) {
-        self.load = Some(load);
+    pub(super) fn note_heartbeat(&mut self, load: Option<WorkerLoad>, now_ms: u64) {
+        self.heard_ms = Some(now_ms);
+        if load.is_some() {
+            self.load = load;
+        }
+    }
+
+    pub(super) fn heard_ms(&self) -> Option<u64> {
+        self.heard_ms
+    }
+
+    pub(super) fn has_busy_card(&self) -> bool {
+        self.load.iter().flat_map(|load| &load.cards).any(|card| card.idle_reason.is_none())
     }
 
     /// Returns the load with the reasons for idle cards that only the leader knows. The last words of a silent worker say

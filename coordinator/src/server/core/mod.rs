@@ -303,8 +303,8 @@ impl Core {
                 for run in stderr {
                     self.hold_stderr(worker, run);
                 }
-                if let (Some(connected), Some(load)) = (self.connections.worker_mut(worker), load) {
-                    connected.set_load(load);
+                if let Some(connected) = self.connections.worker_mut(worker) {
+                    connected.note_heartbeat(load, self.clock.now_ms());
                 }
                 self.trace_heartbeat(worker, &in_progress, details);
                 self.apply_input(Input::Heartbeat { worker, in_progress })
@@ -408,7 +408,10 @@ impl Core {
                 self.fetch_evidence(job, index, order, witness);
             }
             Output::Correct { worker, replica, accepted } => self.compare(worker, replica, accepted),
-            Output::LivenessChanged { worker, liveness } => self.log_liveness(worker, liveness),
+            Output::LivenessChanged { worker, liveness } => {
+                self.trace_liveness(worker, liveness);
+                self.log_liveness(worker, liveness);
+            }
             Output::Quarantine { worker, engine, reason } => self.log_quarantine(worker, engine, &reason),
             Output::Readmit { worker, engine } => self.log_readmission(worker, engine),
             Output::PlanStage { job }

@@ -83,11 +83,20 @@ impl Core {
 
     pub(super) fn trace_lease(&mut self, worker: NodeId, lease: &Lease) {
         let now_ms = self.clock.now_ms();
-        // If the worker may choose, its heartbeats say when a card has the replica.
-        let place =
-            if lease.cpu_suffices { ComputePlace::Cores } else { ComputePlace::of(lease.engine, None) };
+        // A worker that may choose is taken to go on as it does, until its heartbeat or its ballot tells.
+        let stays_on_cores = lease.cpu_suffices
+            && !self.connections.worker(worker).is_some_and(ConnectedWorker::has_busy_card);
+        let place = if stays_on_cores { ComputePlace::Cores } else { ComputePlace::of(lease.engine, None) };
         let (timeline, facts) = self.timeline_and_facts();
         timeline.begin(worker, lease.replica, place, lease.formula, &facts, now_ms);
+    }
+
+    pub(super) fn trace_liveness(&mut self, worker: NodeId, liveness: Liveness) {
+        if liveness == Liveness::Standby
+            && let Some(heard_ms) = self.connections.worker(worker).and_then(ConnectedWorker::heard_ms)
+        {
+            self.timeline.lose(worker, heard_ms);
+        }
     }
 
     pub(super) fn trace_heartbeat(

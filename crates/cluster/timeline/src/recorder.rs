@@ -218,6 +218,18 @@ impl Timeline {
         }
     }
 
+    /// Notes that a worker has been silent since `heard_ms`. It takes some seconds to notice that, and the replicas that
+    /// were cancelled meanwhile were lost too.
+    pub fn lose(&mut self, worker: NodeId, heard_ms: u64) {
+        let bars = self.workers.0.get_mut(&worker).into_iter().flat_map(|trace| &mut trace.bars);
+        for bar in bars.filter(|bar| bar.state == ReplicaState::Cancelled && bar.to_ms > heard_ms) {
+            bar.state = ReplicaState::Lost;
+            if let Some(job) = bar.job_id().and_then(|job| self.jobs.get_mut(&job)) {
+                job.counts.lost += bar.count;
+            }
+        }
+    }
+
     /// Counts an accepted task towards its job's rate. Call it before its ballots are judged.
     pub fn accept(&mut self, job: JobId, index: u64, now_ms: u64) {
         let Some(job) = self.jobs.get_mut(&job) else { return };

@@ -24,6 +24,8 @@ pub const BARS_SHOWN_MAX: usize = 1200;
 const LANES_MAX: usize = 48;
 /// Beside sums, workers are added until they have this many lanes.
 const CHOSEN_LANES: usize = 8;
+/// A worker usually names the card of a replica within this time.
+const NAMING_MS: u64 = 2000;
 const PERIODS_SHOWN: u64 = 60;
 /// The number of jobs that have a sum of their own in a shown period.
 const JOBS_SHOWN_MAX: usize = 6;
@@ -234,6 +236,12 @@ fn lanes_of(
     for bar in bars {
         let place = match (bar.place, &owner.places[..]) {
             (ComputePlace::SomeCard, [_cores, (only_card, _)]) => *only_card,
+            // A lane would come and go with each lease, until a heartbeat names the card.
+            (ComputePlace::SomeCard, _)
+                if bar.state == ReplicaState::Running && bar.leased_ms < NAMING_MS =>
+            {
+                continue;
+            }
             (place, _) => place,
         };
         by_place.entry(place).or_default().push(TimelineBar {

@@ -41,7 +41,8 @@ fn a_thousand_workers_are_summed_up_and_their_one_dissenter_keeps_its_lane() {
     for round in 0..200 {
         let digest = |worker| if (round, worker) == (7, 777) { WRONG } else { RIGHT };
         let task = |worker: u32| 1000 * round + u64::from(worker / 3);
-        let ballots: Vec<_> = (0..1000).map(|worker| ballot(JOB, task(worker), worker, digest(worker))).collect();
+        let ballots: Vec<_> =
+            (0..1000).map(|worker| ballot(JOB, task(worker), worker, digest(worker))).collect();
         cluster.run(&ballots, 500);
         assert!(cluster.timeline.bar_count() <= BARS_MAX);
     }

@@ -26,7 +26,13 @@ pub(crate) fn key(worker: u32) -> NodeId {
 
 /// The replica has the number of its worker.
 pub(crate) fn ballot(job: JobId, index: u64, worker: u32, digest: Digest) -> Ballot {
-    let domain = FailureDomain { operator: "".into(), engine: Engine::Cpu, formula: Formula::Direct, device: "".into(), build: "".into() };
+    let domain = FailureDomain {
+        operator: "".into(),
+        engine: Engine::Cpu,
+        formula: Formula::Direct,
+        device: "".into(),
+        build: "".into(),
+    };
     let replica = ReplicaId { job, index, task: TaskId(RIGHT), number: worker };
     Ballot { replica, worker: key(worker), digest, domain, audit: None, trace: None }
 }
@@ -84,7 +90,14 @@ impl PlayedCluster {
         for Ballot { replica, worker, domain, .. } in ballots {
             self.vote.leases.insert((replica.job, replica.index, replica.number));
             self.vote.tallies.insert((replica.job, replica.index));
-            self.timeline.begin(*worker, *replica, ComputePlace::Cores, domain.formula, &self.vote, self.now_ms);
+            self.timeline.begin(
+                *worker,
+                *replica,
+                ComputePlace::Cores,
+                domain.formula,
+                &self.vote,
+                self.now_ms,
+            );
         }
     }
 
@@ -114,7 +127,12 @@ impl PlayedCluster {
     }
 
     pub(crate) fn view(&self, workers: u32) -> TimelineView {
-        let owner = |worker| LaneOwner { worker: key(worker), name: "", is_present: true, places: vec![(ComputePlace::Cores, false)] };
+        let owner = |worker| LaneOwner {
+            worker: key(worker),
+            name: "",
+            is_present: true,
+            places: vec![(ComputePlace::Cores, false)],
+        };
         let query = TimelineQuery { span_ms: KEPT_MS, job: None, worker: None };
         self.timeline.view(query, (0..workers).map(owner).collect(), self.now_ms)
     }

@@ -6,7 +6,9 @@ use wire::{
     digest::Digest,
     formula::Formula,
     ids::JobId,
-    timeline::ReplicaState::{Agrees, Cancelled, Corrected, Dissents, Lost, Rejects, Running, Undecided, Voted},
+    timeline::ReplicaState::{
+        Agrees, Cancelled, Corrected, Dissents, Lost, Rejects, Running, Undecided, Voted,
+    },
 };
 
 use crate::cluster::{JOB, PlayedCluster, RIGHT, WRONG, ballot, key};
@@ -62,7 +64,10 @@ fn an_auditor_dissents_only_if_its_finding_is_wrong() {
         audit
     };
     let mut cluster = PlayedCluster::new();
-    cluster.run(&[audit(0, RIGHT, true), audit(1, WRONG, false), audit(2, RIGHT, false), audit(3, WRONG, true)], 1000);
+    cluster.run(
+        &[audit(0, RIGHT, true), audit(1, WRONG, false), audit(2, RIGHT, false), audit(3, WRONG, true)],
+        1000,
+    );
     assert_eq!(cluster.states(0), [Agrees, Rejects, Dissents, Dissents]);
     assert_eq!(cluster.timeline.worker_rates(key(0)), [], "an audit computes no values");
 }
@@ -86,4 +91,18 @@ fn short_jobs_never_take_the_colour_of_a_long_one() {
     }
     let colour = cluster.timeline.colour_of(JOB);
     assert_eq!(cluster.view(1).jobs.iter().filter(|job| job.colour == colour).count(), 1);
+}
+
+#[test]
+fn a_replica_that_is_cancelled_before_its_workers_silence_is_noticed_is_lost() {
+    let mut cluster = PlayedCluster::new();
+    let ballots = [ballot(JOB, 0, 0, RIGHT), ballot(JOB, 1, 0, RIGHT)];
+    cluster.lease(&ballots);
+    let heard_ms = cluster.now_ms + 1500;
+    for ballot in &ballots {
+        cluster.pass(1000);
+        cluster.timeline.interrupt(key(0), ballot.replica, Cancelled, cluster.now_ms);
+    }
+    cluster.timeline.lose(key(0), heard_ms);
+    assert_eq!([cluster.states(0), cluster.states(1)], [[Cancelled], [Lost]]);
 }

@@ -148,7 +148,9 @@ fn a_strip_places_parts_and_hits_and_takes_no_hits_of_another_search() {
     assert_eq!(strip.findings.hits, ["11", "23"]);
     assert_eq!(strip.findings.marks.iter().map(|mark| mark.place).collect::<Vec<_>>(), [275_000, 575_000]);
 
-    let other = SearchRange::up_to(&task(7)).expect("a range").strip([(task(4), PartState::Waiting)].into_iter(), &view);
+    let other = SearchRange::up_to(&task(7))
+        .expect("a range")
+        .strip([(task(4), PartState::Waiting)].into_iter(), &view);
     assert_eq!(other.parts.len(), 1);
     assert_eq!((other.findings.count, other.findings.marks), (Some(0), Vec::new()));
 }
