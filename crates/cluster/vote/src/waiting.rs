@@ -60,7 +60,7 @@ pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &WorkerRoster, now_ms: u
 }
 
 /// Explains why the job's first task with a vacancy is waiting. Returns `None` if it only waits for a busy
-/// worker.
+/// worker, or can do without one.
 pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Standings) -> Option<String> {
     if job.is_paused && !job.state().is_over() {
         return Some("it is paused; `coordinator resume` resumes it".to_owned());
@@ -83,7 +83,7 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
         ));
     }
     let index = job.vacancies.first()?;
-    let tally = job.tally(index)?;
+    let tally = job.tally(index).filter(|tally| !tally.has_enough_under_way())?;
     let mut missing = None;
     let mut quarantined = Vec::new();
     let mut small = 0;

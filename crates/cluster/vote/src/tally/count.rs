@@ -82,7 +82,7 @@ impl Tally {
             }
             let for_votes =
                 self.rules.acceptance.needed(cast - agreeing, 0).saturating_sub(agreeing + remaining);
-            let more = for_votes.max(self.missing_spread(&digest).saturating_sub(vacant));
+            let more = for_votes.max(self.missing_spread(Some(&digest)).saturating_sub(vacant));
             fewest_more = Some(fewest_more.map_or(more, |fewest: u32| fewest.min(more)));
         }
         match fewest_more {
@@ -94,14 +94,28 @@ impl Tally {
 
     /// Returns the largest number of distinct values that any axis lacks, counting the digest's ballots and
     /// the outstanding leases.
-    fn missing_spread(&self, digest: &Digest) -> u32 {
+    fn missing_spread(&self, digest: Option<&Digest>) -> u32 {
         let missing = |(axis, needed): &(Axis, u32)| {
+            let ballots = digest.into_iter().flat_map(|digest| self.ballots_for(digest));
             let mut values: BTreeSet<String> =
-                self.ballots_for(digest).map(|cast| axis.value_in(&cast.ballot.ballot().domain)).collect();
+                ballots.map(|cast| axis.value_in(&cast.ballot.ballot().domain)).collect();
             values.extend(self.outstanding().map(|(_, issued)| issued.value_on(*axis)));
             needed.saturating_sub(u32::try_from(values.len()).unwrap_or(u32::MAX))
         };
         self.rules.acceptance.spread.iter().map(missing).max().unwrap_or(0)
+    }
+
+    /// Returns whether the replicas under way decide the task if they agree, so that its vacant seats need no worker.
+    pub(crate) fn has_enough_under_way(&self) -> bool {
+        let is_advancing =
+            self.outstanding_count() > 0 && self.outstanding().all(|(_, issued)| !issued.is_stalled());
+        let (_, vacant) = self.remaining();
+        let digest = self.digests().into_iter().next().map(|(digest, _)| digest);
+        is_advancing
+            && !self.was_disputed()
+            && self.trials.is_none()
+            && self.cast_count() + self.outstanding_count() >= self.rules.acceptance.needed(0, vacant)
+            && self.missing_spread(digest.as_ref()) == 0
     }
 
     /// Returns whether the policy asks for a spread that may take a GPU's ballot.

@@ -101,6 +101,20 @@ fn a_dispute_without_a_majority_says_so_while_it_waits() {
 }
 
 #[test]
+fn a_job_does_not_wait_while_a_majority_computes_it() {
+    for (replicas, workers, is_waiting) in [(3, 1, true), (3, 2, false), (5, 2, true), (5, 3, false)] {
+        let mut cluster = VoteCluster::new(false, 1);
+        for operator in ["a", "b", "c"].into_iter().take(workers) {
+            cluster.add(operator, FakeBehaviour::Honest);
+        }
+        cluster.submit(Policy { replicas, ..Policy::default() }, 1);
+        assert_eq!(cluster.waiting().is_some(), is_waiting, "{workers} workers for {replicas} replicas");
+        cluster.run();
+        assert_eq!(cluster.over.is_none(), is_waiting);
+    }
+}
+
+#[test]
 fn two_liars_lose_among_five_with_a_quorum_of_three() {
     for seed in 0..50 {
         let mut cluster = VoteCluster::new(true, seed);
