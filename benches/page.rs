@@ -16,7 +16,7 @@ use std::{
     io::{Read, Write},
     net::TcpStream,
     path::Path,
-    process::ExitCode,
+    process::{Command, ExitCode},
     sync::{
         Mutex, PoisonError,
         mpsc::{Receiver, RecvTimeoutError, sync_channel},
@@ -28,7 +28,7 @@ use std::{
 use quorate_benches::{
     arguments::measure_with,
     cluster::{BenchCluster, LoadKind},
-    executable::{BackgroundProcess, build_with, command, command_at, cpu_s_of},
+    executable::{BackgroundProcess, build_with, command, command_at, cpu_s_of, run},
     timing::Rounds,
 };
 use serde_json::Value;
@@ -225,7 +225,11 @@ fn measure_job_page(coordinator: &Path) -> Result<f64, Box<dyn Error>> {
     Ok(took_s)
 }
 
-fn measure_bytes(gateway: &GatewayProcess) -> Result<(), Box<dyn Error>> {
+fn measure_bytes(gateway: &GatewayProcess, worker_ids: &[u32]) -> Result<(), Box<dyn Error>> {
+    // A thousand busy threads would starve the coordinator, and slow answers would pass for few bytes.
+    for id in worker_ids {
+        run(Command::new("chrt").args(["--idle", "--all-tasks", "--pid", "0", &id.to_string()]))?;
+    }
     gateway.request("POST /api/v1/jobs", SEARCH).map_err(boxed)?;
     thread::sleep(STREAM_SPAN);
     let bytes = gateway.watch(|| {
@@ -248,8 +252,9 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     let dir = tempfile::tempdir()?;
     let mut cluster = BenchCluster::start(dir.path())?;
     let (processes, copies) = WORKERS;
+    let mut worker_ids = Vec::new();
     for _ in 0..processes {
-        cluster.add_worker(&["--copies", &copies.to_string()])?;
+        worker_ids.push(cluster.add_worker(&["--copies", &copies.to_string()])?);
     }
     let gateway = GatewayProcess::start(&cluster)?;
     gateway.wait_for_workers(processes * copies).map_err(boxed)?;
@@ -282,7 +287,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
         cpu.push(times);
     }
     println!("  CPU time per verdict, page open / page closed: {:.2}", cpu.ratio(1, 0).unwrap_or(f64::NAN));
-    measure_bytes(&gateway)?;
+    measure_bytes(&gateway, &worker_ids)?;
     let started = Instant::now();
     let viewers = thread::scope(|scope| {
         [(); VIEWERS]

@@ -29,6 +29,9 @@ const FRESH_FOR: Duration = Duration::from_millis(400);
 /// A stale view is served up to this age while it is refreshed in the background. With many jobs and workers
 /// a refresh takes about 100 ms, which the page need not wait for.
 const STALE_AGE_MAX: Duration = Duration::from_millis(1500);
+/// A view lasts this much longer for each worker, because a refresh lists them all.
+const EXTENSION_PER_WORKER: Duration = Duration::from_micros(1500);
+const EXTENSION_MAX: Duration = Duration::from_secs(3);
 /// How often a gateway on a peer's machine looks whether the peer has gained or lost the cluster's key.
 const ROLE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -71,6 +74,15 @@ struct ViewCache {
 struct CachedView {
     at: Instant,
     view: Result<Arc<ClusterView>, ApiError>,
+}
+
+impl CachedView {
+    /// Returns the view's age, less the extension for its workers.
+    fn counted_age(&self) -> Duration {
+        let workers = self.view.as_ref().map_or(0, |view| view.workers.len());
+        let extension = EXTENSION_PER_WORKER.saturating_mul(u32::try_from(workers).unwrap_or(u32::MAX));
+        self.at.elapsed().saturating_sub(extension.min(EXTENSION_MAX))
+    }
 }
 
 impl ClusterHandle {
@@ -163,7 +175,7 @@ impl ClusterHandle {
     ) -> Result<Arc<ClusterView>, ApiError> {
         match self.cached(scope, STALE_AGE_MAX) {
             Some(cached) if cached.view.is_ok() => {
-                if cached.at.elapsed() >= FRESH_FOR {
+                if cached.counted_age() >= FRESH_FOR {
                     let cluster = Arc::clone(self);
                     tokio::spawn(async move { cluster.refresh(scope).await });
                 }
@@ -204,7 +216,7 @@ impl ClusterHandle {
 
     fn cached(&self, scope: JobScope, age_max: Duration) -> Option<CachedView> {
         let cache = self.slot(scope).cache.read().unwrap_or_else(PoisonError::into_inner);
-        cache.cached.as_ref().filter(|cached| cached.at.elapsed() < age_max).cloned()
+        cache.cached.as_ref().filter(|cached| cached.counted_age() < age_max).cloned()
     }
 
     async fn refresh(&self, scope: JobScope) -> Result<Arc<ClusterView>, ApiError> {

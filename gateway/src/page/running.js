@@ -10,8 +10,8 @@ import { drawStrip } from "./strip.js";
 import { drawStatements } from "./subject.js";
 import { awaitsBallots, pace } from "./words.js";
 
-// Finished jobs fill the list up to this length.
-const JOBS_SHOWN = 3;
+// The list has room for this many finished jobs. A running one takes the room of two.
+const FINISHED_MAX = 4;
 const PACE = { interval_ms: 1_000, bytesPerSecond: 10_000 };
 
 function drawProgress({ name, progress }, work) {
@@ -46,7 +46,7 @@ export function openRunning(at, closed) {
       ...running.first.map((job) => drawRunning(job, followed.get(job.job).work)),
       ...more ? [element("li", {}, element("a", { href: "/jobs?jobs-show=running" }, `${more.toLocaleString()} more are open`))] : [],
       ...running.count ? [] : [element("li", { class: "quiet" }, isStale() ? "No job was open when last known." : "No job is open.")],
-      ...finished.slice(0, Math.max(0, JOBS_SHOWN - running.count)).map(drawFinished),
+      ...finished.slice(0, Math.max(0, FINISHED_MAX - 2 * running.count)).map(drawFinished),
     ]);
   }
 

@@ -9,7 +9,7 @@ const PARTS = {
   settled: "settled",
   "under-way": "under way",
   disputed: "disputed",
-  outvoted: "settled against a dissenter",
+  outvoted: "settled, with a dissent in it",
   undecided: "undecided",
   "not-needed": "not needed",
   waiting: "not begun",

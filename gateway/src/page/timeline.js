@@ -36,7 +36,7 @@ function drawLegend(jobs, frame) {
 // Says what the lanes leave out.
 function remarksOn({ lanes, sums, workers, workers_shown }) {
   const bars = lanes.flatMap((lane) => lane.bars);
-  if (!bars.length && !sums.length) return `Nothing was computed in the last ${duration(1000 * seconds())}.`;
+  if (!bars.length && !sums.length) return "Nothing was computed in this time.";
   return [
     ...workers_shown < workers ? [`${workers_shown} of ${counted(workers, "worker")} have lanes, chosen for dissents, losses and cards.`] : [],
     ...bars.some(({ merged }) => merged) ? ["Where replicas are many, several share a bar."] : [],
