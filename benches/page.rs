@@ -225,19 +225,30 @@ fn measure_job_page(coordinator: &Path) -> Result<f64, Box<dyn Error>> {
     Ok(took_s)
 }
 
+/// Checks for [`STREAM_SPAN`] that the search goes on.
+fn follow_search(gateway: &GatewayProcess) -> Result<(), Box<dyn Error>> {
+    let started = Instant::now();
+    while started.elapsed() < STREAM_SPAN {
+        thread::sleep(Duration::from_secs(1));
+        let overview: Value = serde_json::from_str(&gateway.get("overview").map_err(boxed)?)?;
+        if overview["jobs"]["running"]["count"] == 0 {
+            return Err("the search has ended before the measurement".into());
+        }
+    }
+    Ok(())
+}
+
 fn measure_bytes(gateway: &GatewayProcess, worker_ids: &[u32]) -> Result<(), Box<dyn Error>> {
     // A thousand busy threads would starve the coordinator, and slow answers would pass for few bytes.
     for id in worker_ids {
         run(Command::new("chrt").args(["--idle", "--all-tasks", "--pid", "0", &id.to_string()]))?;
     }
     gateway.request("POST /api/v1/jobs", SEARCH).map_err(boxed)?;
-    thread::sleep(STREAM_SPAN);
-    let bytes = gateway.watch(|| {
-        thread::sleep(STREAM_SPAN);
-        Ok(())
-    })?;
+    follow_search(gateway)?;
+    let started = Instant::now();
+    let bytes = gateway.watch(|| follow_search(gateway))?;
+    let rate = bytes / started.elapsed().as_secs_f64() / 1e3;
     let overview: Value = serde_json::from_str(&gateway.get("overview").map_err(boxed)?)?;
-    let rate = bytes / STREAM_SPAN.as_secs_f64() / 1e3;
     println!("  one viewer, while {} workers are busy: {rate:.0} kB/s", overview["workers"]["busy"]);
     gateway.request("POST /api/v1/jobs/search/stop", "").map(drop).map_err(boxed)
 }

@@ -156,6 +156,10 @@ class Cluster:
         command, environment = self._command("coordinator", *arguments, "--state-dir", self._state("coordinator"))
         return subprocess.run(command, env=environment, check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout.strip()
 
+    def submit(self, job_file: Path) -> None:
+        """Submits a job without waiting for it, even if no worker is here."""
+        self.client("submit", str(job_file), "--detach", "--coordinator", self._listen)
+
     def worker(self, name: str, *arguments: str) -> Process:
         """Starts a worker, and waits until it has joined."""
         joined = self.client("token", "--operator", name)

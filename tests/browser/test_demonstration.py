@@ -44,7 +44,7 @@ class Demonstration(unittest.TestCase):
                 self.assertEqual(browser.run("return document.querySelector('#circle svg').ariaLabel"), "3 of 4 workers agree; liar: dissents")
                 if is_last:
                     browser.click("#home")
-                    browser.wait("document.querySelector('#jobs .strip .hit') && document.querySelector('#lanes .bar.running')")
+                    browser.wait("document.querySelector('#jobs .strip .under-way') && document.querySelector('#lanes .bar.running')")
                     browser.wait(says("#jobs", "values/s"))
             finally:
                 script.end()

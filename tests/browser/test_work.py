@@ -41,7 +41,7 @@ class Work(unittest.TestCase):
 
     def submit(self, job: str) -> None:
         (self.folder / "job.toml").write_text(job)
-        self.cluster.client("submit", str(self.folder / "job.toml"), "--detach")
+        self.cluster.submit(self.folder / "job.toml")
 
     def visit(self, path: str) -> None:
         """Loads a view by its address. Its stream reaches back as far as it can, because a busy machine takes minutes."""
@@ -100,7 +100,7 @@ class Work(unittest.TestCase):
         self.assertEqual(browser.text("#conclusion .sentence"), "1093, 3511")
         self.assertNotIn("powmod", browser.text("#tasks") + browser.text("#trouble"))
         browser.wait(in_lane(ODD_NAME, ".mark.corrected"))
-        browser.point_at(in_lane(ODD_NAME, ".bar.corrected"))
+        browser.point_at(in_lane(ODD_NAME, ".mark.corrected path"))
         browser.wait(says("#tip .replicas", f"{ODD_NAME}dissented, and was corrected"))
         self.assertRegex(browser.text("#tip"), r"(?s)^Task \d of search.*ada\s+agrees\s+cores.*card\s+agrees\s+gpu \d")
         for other in ("ada", "cardgpu"):

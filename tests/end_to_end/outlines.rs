@@ -32,7 +32,7 @@ fn an_outline_has_the_votes_and_the_value_of_the_whole_results() {
         // This is refused unless the last job has put the liar in quarantine.
         drop(cluster.run_client(&["readmit", "eve"]));
         let (_, printed) = cluster.submit(&cluster.job_file(name, &text)).wait();
-        assert!(printed.contains("written"), "{printed}");
+        assert!(printed.contains("\"conclusion\""), "{printed}");
     }
     // No ballot may come between the two readings.
     drop((honest, liar));

@@ -10,7 +10,7 @@ mod view;
 pub(crate) mod votes;
 
 use std::{
-    sync::{Arc, PoisonError, RwLock, Weak},
+    sync::{Arc, PoisonError, RwLock, RwLockWriteGuard, Weak},
     time::{Duration, Instant},
 };
 
@@ -57,6 +57,22 @@ struct ViewSlot {
     cache: RwLock<ViewCache>,
     /// Allows only one refresh at a time.
     refresh_lock: Mutex<()>,
+}
+
+impl ViewSlot {
+    fn locked(&self) -> RwLockWriteGuard<'_, ViewCache> {
+        self.cache.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn store(&self, view: &Result<Arc<ClusterView>, ApiError>, began: Instant) {
+        let mut cache = self.locked();
+        if let Ok(view) = view {
+            cache.last = Some(Arc::clone(view));
+        }
+        if cache.invalidated.is_none_or(|changed| changed < began) {
+            cache.cached = Some(CachedView { at: Instant::now(), view: view.clone() });
+        }
+    }
 }
 
 /// The cached view, and the time of the last invalidation. A refresh that began before that time is not
@@ -200,7 +216,7 @@ impl ClusterHandle {
     /// Invalidates the cache after the gateway has changed something in the cluster.
     pub(crate) fn invalidate(&self) {
         for slot in [&self.recent_view, &self.whole_view] {
-            let mut cache = slot.cache.write().unwrap_or_else(PoisonError::into_inner);
+            let mut cache = slot.locked();
             cache.cached = None;
             cache.invalidated = Some(Instant::now());
         }
@@ -227,13 +243,12 @@ impl ClusterHandle {
         }
         let began = Instant::now();
         let view = Box::pin(self.fetch_view(scope)).await.map(Arc::new);
-        let mut cache = self.slot(scope).cache.write().unwrap_or_else(PoisonError::into_inner);
-        if let Ok(view) = &view {
-            cache.last = Some(Arc::clone(view));
+        // Whoever has seen this view must not get an older one from another route.
+        match scope {
+            JobScope::Recent => self.whole_view.locked().cached = None,
+            JobScope::All => self.whole_view.store(&view, began),
         }
-        if cache.invalidated.is_none_or(|changed| changed < began) {
-            cache.cached = Some(CachedView { at: Instant::now(), view: view.clone() });
-        }
+        self.recent_view.store(&view, began);
         view
     }
 

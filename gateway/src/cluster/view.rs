@@ -14,7 +14,7 @@ use wire::{
 /// The jobs that a view lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum JobScope {
-    /// The open jobs and the last few hundred finished ones.
+    /// At least the open jobs and the last few hundred finished ones.
     Recent,
     /// Some thousands more, which cost the coordinator about 100 ms.
     All,

@@ -3,7 +3,7 @@
 
 import { json, watch } from "./api.js";
 import { element, jobLink, patch, say, shape, withCode } from "./elements.js";
-import { MARKS, drawLane, drawMark, drawSums, underWay } from "./lanes.js";
+import { MARKS, drawLane, drawMark, drawSums, markOf, underWay } from "./lanes.js";
 import { compare } from "./list.js";
 import { REPLICA_STATES, drawReplicas, tint } from "./replicas.js";
 import { parameter, setParameter } from "./router.js";
@@ -141,7 +141,11 @@ export function openTimeline(section, closed, filter = {}) {
 
   function pointAt({ target, clientX, clientY }) {
     const track = target.closest(".track");
-    const found = nearest(rows.find(([first]) => first.rectangle.parentNode === track) ?? [], { x: clientX, y: clientY });
+    const bars = rows.find(([first]) => first.rectangle.parentNode === track) ?? [];
+    // A mark may cover other bars than its own.
+    const mark = target.closest(".mark");
+    const marked = bars.filter((bar) => bar.state && mark?.classList.contains(markOf(bar)));
+    const found = nearest(marked.length ? marked : bars, { x: clientX, y: clientY });
     choose(found?.away <= REACH ? found.bar : null);
   }
 

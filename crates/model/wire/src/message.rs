@@ -176,9 +176,9 @@ pub enum WorkerMessage {
         #[serde(default)]
         draining: bool,
         /// Standard error of failed runs, sent before the ballot of their task.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[serde(default)]
         stderr: Vec<RunStderr>,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[serde(default)]
         load: Option<WorkerLoad>,
         /// At most [`crate::limits::REPLICA_DETAILS_MAX`].
         #[serde(default, skip_serializing_if = "Vec::is_empty")]

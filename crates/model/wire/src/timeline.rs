@@ -2,8 +2,6 @@
 //!
 //! Like an [open vote](crate::open_vote), it has no digests.
 
-use std::ops::Not;
-
 use serde::{Deserialize, Serialize};
 
 use crate::{formula::Formula, identity::NodeId, ids::JobId};
@@ -72,7 +70,6 @@ pub struct TimelineBar {
     pub age_ms: u64,
     pub took_ms: u64,
     pub state: ReplicaState,
-    #[serde(default, skip_serializing_if = "Not::not")]
     pub audit: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merged: Option<MergedReplicas>,
