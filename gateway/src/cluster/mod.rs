@@ -243,7 +243,7 @@ impl ClusterHandle {
         }
         let began = Instant::now();
         let view = Box::pin(self.fetch_view(scope)).await.map(Arc::new);
-        // Whoever has seen this view must not get an older one from another route.
+        // No route may serve an older view after this one.
         match scope {
             JobScope::Recent => self.whole_view.locked().cached = None,
             JobScope::All => self.whole_view.store(&view, began),
