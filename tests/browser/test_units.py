@@ -67,7 +67,21 @@ def threads_of(core: int) -> str:
     return siblings.read_text() if siblings.exists() else str(core)
 
 
-class Units(unittest.TestCase):
+class ViewTest(unittest.TestCase):
+    browser: Browser
+    sizes = (PHONE, DESKTOP)
+
+    def assert_usable(self) -> None:
+        for size in self.sizes:
+            self.browser.size(*size)
+            self.browser.await_frames()
+            self.assertEqual(self.browser.overflowing(), [], size)
+            self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), size[0])
+        self.assertEqual(self.browser.barriers(), [])
+        self.assertEqual(self.browser.run("return document.querySelectorAll('img').length"), 0)
+
+
+class Units(ViewTest):
     browser: Browser
 
     @classmethod
@@ -82,15 +96,6 @@ class Units(unittest.TestCase):
         self.cluster.worker("ada")
         self.browser.open(self.cluster.page)
         self.browser.wait(says("#summary", "1 of 1 workers"))
-
-    def assert_usable(self) -> None:
-        for size in (PHONE, DESKTOP):
-            self.browser.size(*size)
-            self.browser.await_frames()
-            self.assertEqual(self.browser.overflowing(), [], size)
-            self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), size[0])
-        self.assertEqual(self.browser.barriers(), [])
-        self.assertEqual(self.browser.run("return document.querySelectorAll('img').length"), 0)
 
     def cells(self) -> dict[str, int]:
         """The number of the map's cells in each condition."""

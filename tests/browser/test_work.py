@@ -11,7 +11,7 @@ from pathlib import Path
 from browser import MISSING, Browser, is_installed, says
 from cluster import Cluster
 from test_page import OVER, SHORT_PI
-from test_units import DESKTOP, ODD_NAME, PHONE
+from test_units import DESKTOP, MOCK, ODD_NAME, PHONE, ViewTest
 
 WIDE = (1440, 900)
 LEFT, ESCAPE = "\ue012", "\ue00c"
@@ -30,7 +30,9 @@ def in_lane(label: str, selector: str) -> str:
     return f"{lanes}.map((lane) => lane.querySelector({selector!r})).find(Boolean)"
 
 
-class Work(unittest.TestCase):
+class Work(ViewTest):
+    sizes = (PHONE, DESKTOP, WIDE)
+
     def setUp(self) -> None:
         self.browser = self.enterContext(Browser())
         self.cluster = self.enterContext(Cluster())
@@ -46,15 +48,6 @@ class Work(unittest.TestCase):
     def visit(self, path: str) -> None:
         """Loads a view by its address. Its stream reaches back as far as it can, because a busy machine takes minutes."""
         self.browser.open(f"{self.cluster.page.split('/#')[0]}{path}?seconds=600")
-
-    def assert_usable(self) -> None:
-        for size in (PHONE, DESKTOP, WIDE):
-            self.browser.size(*size)
-            self.browser.await_frames()
-            self.assertEqual(self.browser.overflowing(), [], size)
-            self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), size[0])
-        self.assertEqual(self.browser.barriers(), [])
-        self.assertEqual(self.browser.run("return document.querySelectorAll('img').length"), 0)
 
     @unittest.skipIf(os.environ.get("QUORATE_GPU_TESTS") == "skip", "QUORATE_GPU_TESTS=skip")
     def test_a_search_with_a_liar_a_card_and_a_lost_worker_is_followed_through_each_view(self) -> None:
@@ -178,3 +171,8 @@ class Work(unittest.TestCase):
         self.assertEqual(browser.run("return [location.pathname, document.querySelectorAll('#workers tr').length]"), ["/workers", 11])
         self.browser.open(self.cluster.page.split("#")[0] + "?jobs-show=disputed")
         browser.wait(says("#jobs-section", "outvoted: mallory"))
+
+    def test_a_sample_that_was_just_taken_does_not_make_the_rate_zero(self) -> None:
+        counts = [{"age_ms": age_ms, "votes": votes, "verdicts": 0} for age_ms, votes in ((10_000, 0), (200, 500), (0, 500))]
+        self.browser.run(MOCK, {"counts": counts}, "/jobs")
+        self.browser.wait(says("#votes", "50 votes a second, at most 50"))

@@ -2,8 +2,12 @@
 
 import { duration } from "./words.js";
 
-// `counts` are of moments in the last hour, the oldest first.
-export function showRates(at, counts) {
+// The last sample is of now. One that is younger than this may come from the same cached view, and would give a rate of 0.
+const PERIOD_MS_MIN = 5_000;
+
+// `samples` are of moments in the last hour, the oldest first.
+export function showRates(at, samples) {
+  const counts = samples.filter(({ age_ms }, index) => index === 0 || index === samples.length - 1 || age_ms >= PERIOD_MS_MIN);
   const [{ age_ms: from }, ...later] = counts;
   // At first there is only now.
   if (!from) return;
