@@ -92,12 +92,6 @@ fn print_workers(workers: &[WorkerStatus]) {
             worker.engines.join(", "),
             worker.memory_bytes.map_or(String::new(), |bytes| format!("; {} for tasks", ByteSize(bytes)))
         );
-        if !worker.rates.is_empty() {
-            println!("{:<10}rate: {}", "", rates_text(&worker.rates));
-        }
-        for line in card_lines(worker) {
-            println!("{:<10}{line}", "");
-        }
         for standing in &worker.standing {
             if let Some(quarantine) = &standing.quarantine {
                 println!(
@@ -107,6 +101,12 @@ fn print_workers(workers: &[WorkerStatus]) {
             }
         }
         unit_table::print_faulty_units(worker);
+        if !worker.rates.is_empty() {
+            println!("{:<10}rate: {}", "", rates_text(&worker.rates));
+        }
+        for line in card_lines(worker) {
+            println!("{:<10}{line}", "");
+        }
     }
 }
 
