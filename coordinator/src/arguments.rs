@@ -707,7 +707,7 @@ pub struct Lock {
     /// Run the command as the guard of another `coordinator lock`, which has opened these descriptors
     #[arg(long, hide = true, num_args = 2)]
     pub guard: Option<Vec<i32>>,
-    /// Become the command, which must end with the guard that has this process id
+    /// Become the command, which must end with the guard that writes its process id to this descriptor
     #[arg(long, hide = true)]
     pub tied_to: Option<i32>,
     /// The program to run, and its arguments

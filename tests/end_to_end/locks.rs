@@ -15,10 +15,35 @@ use serde_json::Value;
 /// Prints the id of a grandchild that has left its session and ignores SIGTERM, and waits.
 const STUBBORN: &str = "(setsid sh -c 'trap \"\" TERM; echo child $$; exec sleep 600' &); sleep 600";
 
+/// Pauses a process, runs its arguments, and succeeds if the process is still paused. `cat` waits until every process
+/// of the command has closed its output.
+const BESIDE_A_PAUSED_PROCESS: &str = r#"
+    sleep 600 & paused=$!
+    trap 'kill -KILL $paused' EXIT
+    is_paused() { grep -q ') T' /proc/$paused/stat; }
+    kill -STOP $paused
+    until is_paused; do sleep 0.05; done
+    { "$@"; echo "ended with $?."; } | cat
+    is_paused
+"#;
+
 fn lock(cluster: &Cluster, options: &[&str], script: &str) -> Command {
     let mut lock = cluster.client(&[&["lock", "door"], options].concat());
     lock.args(["--", "sh", "-c", script]);
     lock
+}
+
+/// Starts a script as a service manager does. The script's arguments are the command line of `lock`.
+fn start_in_new_session(script: &str, lock: &Command) -> Process {
+    let mut caller = Command::new("setsid");
+    caller.args(["sh", "-c", script, "sh"]).arg(lock.get_program()).args(lock.get_args());
+    for (key, value) in lock.get_envs() {
+        match value {
+            Some(value) => caller.env(key, value),
+            None => caller.env_remove(key),
+        };
+    }
+    Process::start(caller.stdin(Stdio::null()))
 }
 
 fn id_after(process: &mut Process, word: &str) -> String {
@@ -133,6 +158,53 @@ fn the_command_ends_if_both_processes_are_killed_or_hung_up() {
         holder.kill();
         until(|| is_running(&child), |is_running| !is_running);
     }
+}
+
+#[test]
+fn the_end_of_a_command_spares_a_paused_process_of_the_caller() {
+    let cluster = Cluster::start();
+    // The command's parent is the guard, whose parent is `coordinator lock`.
+    let prelude = "guard=$PPID; read -r _ _ _ holder _ </proc/$guard/stat";
+    let endings = [
+        ("exits", "true", 0),
+        ("is-killed", "kill -KILL $$", 137),
+        ("leaves-a-process", "while test -e /proc/$holder; do sleep 0.05; done &", 0),
+        ("leaves-unfinished-work", "(sleep 600 &); kill -KILL $$", 137),
+        ("guard-is-killed", "kill -KILL $guard; exec sleep 600", 4),
+        ("holder-is-killed", "kill -KILL $holder; exec sleep 600", 137),
+        ("lock-is-lost", "trap 'kill -CONT $holder' TERM; sleep 600 & kill -STOP $holder; wait", 4),
+    ];
+    for (name, ending, code) in endings {
+        let ttl = if name == "lock-is-lost" { "10s" } else { "1h" };
+        let mut lock = cluster.client(&["lock", name, "--ttl", ttl]);
+        lock.args(["--", "sh", "-c", &format!("{prelude}; {ending}")]);
+        let (status, output) = start_in_new_session(BESIDE_A_PAUSED_PROCESS, &lock).wait();
+        assert_eq!(status, Some(0), "{name}: {output}");
+        assert!(output.contains(&format!("ended with {code}.")), "{name}: {output}");
+    }
+}
+
+#[test]
+fn a_command_that_suspends_its_process_group_at_once_ends_with_its_lease() {
+    let cluster = Cluster::start();
+    let lock = lock(&cluster, &["--ttl", "4s"], "echo child $$; kill -STOP 0; exec sleep 600");
+    let mut holder = start_in_new_session("exec \"$@\"", &lock);
+    let child = id_after(&mut holder, "child");
+    until(|| is_running(&child), |is_running| !is_running);
+    holder.resume();
+    assert_eq!(holder.wait().0, Some(4));
+}
+
+#[test]
+fn a_waiter_continues_its_suspended_guard() {
+    let cluster = Cluster::start();
+    let mut holder = Process::start(&mut lock(&cluster, &["--ttl", "1h"], "echo held; exec sleep 600"));
+    holder.wait_for("held");
+    let mut waiter = Process::start(&mut lock(&cluster, &["--ttl", "1h"], "exit 42"));
+    waiter.wait_for("waiting for the lock");
+    signal_guard(&waiter, "STOP");
+    holder.terminate();
+    assert_eq!(waiter.wait().0, Some(42));
 }
 
 #[test]

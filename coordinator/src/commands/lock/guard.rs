@@ -1,9 +1,14 @@
 //! Runs a locked command in a process that needs no network, and stops the command when its lease runs out or
 //! `coordinator lock` has ended.
 //!
-//! The guard has a process group of its own, so Ctrl-Z does not suspend it. The command gets the caller's standard
-//! streams, so orders and the report travel through two further pipes. The guard starts the command through a third
-//! process, which ties itself to the guard's life and then becomes the command.
+//! The command gets the caller's standard streams, so orders and the report travel through two further pipes. The guard
+//! starts the command through a third process, which ties itself to the guard's life and then becomes the command.
+//!
+//! The command stays in the caller's process group. The guard leaves that group before the command begins, so Ctrl-Z
+//! does not suspend it. It must leave the session too. A group is *orphaned* unless a member has a parent in another
+//! group of the same session. When an exit orphans a group that has a stopped member, the kernel sends SIGHUP to the
+//! whole group. A guard in the caller's session could be the only such parent, and the command's end would then hang up
+//! the caller.
 
 use std::{
     ffi::OsString,
@@ -21,7 +26,7 @@ use std::{
 
 use nix::{
     fcntl::{FcntlArg, FdFlag, fcntl},
-    unistd::{getpgid, getpgrp, getppid},
+    unistd::{getppid, setsid},
 };
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 use tokio::{
@@ -43,6 +48,7 @@ const EVENTS_MAX: usize = 16;
 
 /// The guard, as `coordinator lock` sees it. When this is dropped, the guard stops the command.
 pub(super) struct GuardProcess {
+    process: tokio::process::Child,
     orders: pipe::Sender,
     report: Lines<tokio::io::BufReader<pipe::Receiver>>,
 }
@@ -60,18 +66,15 @@ impl GuardProcess {
         }
         let mut guard = own_executable()?;
         guard.arg("--guard").args(inherited.iter().map(|descriptor| descriptor.as_raw_fd().to_string()));
-        // A process group that was made outside this PID namespace has no id here, so the command could not return to it.
-        if getpgrp().as_raw() != 0 {
-            guard.process_group(0);
-        }
-        tokio::process::Command::from(guard).arg("--").args(command).spawn()?;
         Ok(Self {
+            process: tokio::process::Command::from(guard).arg("--").args(command).spawn()?,
             orders: pipe::Sender::from_owned_fd(orders.into())?,
             report: tokio::io::BufReader::new(pipe::Receiver::from_owned_fd(report.into())?).lines(),
         })
     }
 
     pub(super) async fn send(&mut self, order: Order) {
+        self.resume();
         // A guard that has ended shows in `report`.
         let _ = self.orders.write_all(line(&order).as_bytes()).await;
     }
@@ -79,6 +82,20 @@ impl GuardProcess {
     /// Waits until the command has ended. Returns `None` if the guard has ended first. Cancel-safe.
     pub(super) async fn report(&mut self) -> Option<Report> {
         serde_json::from_str(&self.report.next_line().await.ok()??).ok()
+    }
+
+    /// Continues the guard. Until the command begins, the guard is suspended with the caller's process group, and it may
+    /// have missed the signal that continued this process.
+    fn resume(&self) {
+        if let Some(guard) = self.process.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)) {
+            let _ = kill_process(guard, Signal::CONT);
+        }
+    }
+}
+
+impl Drop for GuardProcess {
+    fn drop(&mut self) {
+        self.resume();
     }
 }
 
@@ -116,16 +133,13 @@ pub(super) fn run(pipes: &[RawFd], command: &[OsString]) -> io::Result<ExitCode>
     thread::spawn(move || {
         orders.map(Event::Order).chain([Event::Abandoned]).try_for_each(|event| order_events.send(event))
     });
-    let ending = if clock::now_ms() >= lease.terminate_at_ms {
-        Report::Stopped
-    } else {
-        match start(command, number) {
-            Ok(child) => {
-                thread::spawn(move || reap(child, &events));
-                watch(child, &queue, lease)
-            }
-            Err(error) => Report::NotStarted(error.to_string()),
+    let ending = match start(command, number, lease) {
+        Ok(Some(child)) => {
+            thread::spawn(move || reap(child, &events));
+            watch(child, &queue, lease)
         }
+        Ok(None) => Report::Stopped,
+        Err(error) => Report::NotStarted(error.to_string()),
     };
     // Nobody reads it if `coordinator lock` has ended.
     let _ = report.write_all(line(&ending).as_bytes());
@@ -139,24 +153,35 @@ fn reopen(descriptor: RawFd, options: &std::fs::OpenOptions) -> io::Result<File>
     Ok(file)
 }
 
-fn start(command: &[OsString], number: u64) -> io::Result<Pid> {
+/// Starts the command in the caller's process group, and moves the guard to a new session. Returns `None` if the lease
+/// has run out before the command could begin.
+fn start(command: &[OsString], number: u64, lease: Lease) -> io::Result<Option<Pid>> {
+    let (read_permit, mut permit) = io::pipe()?;
+    fcntl(&read_permit, FcntlArg::F_SETFD(FdFlag::empty()))?;
     let mut tied = own_executable()?;
-    tied.args(["--tied-to", &std::process::id().to_string(), "--"]).args(command);
+    tied.args(["--tied-to", &read_permit.as_raw_fd().to_string(), "--"]).args(command);
     tied.env(NUMBER_VARIABLE, number.to_string());
-    let callers_group = getpgid(Some(getppid()))?;
-    if callers_group != getpgrp() {
-        tied.process_group(callers_group.as_raw());
+    // No process can join a group of another session, so the child must exist before the guard leaves.
+    let mut child = tied.spawn()?;
+    setsid()?;
+    // Up to here, the guard may have been suspended with the caller's group.
+    if clock::now_ms() >= lease.terminate_at_ms {
+        child.kill()?;
+        child.wait()?;
+        return Ok(None);
     }
-    Ok(Pid::from_child(&tied.spawn()?))
+    write!(permit, "{}", std::process::id())?;
+    Ok(Some(Pid::from_child(&child)))
 }
 
-/// Becomes the command. On Linux, that is killed when the guard with the id `guard` is. Returns only if the command cannot
-/// be run, and then with the code that a shell gives.
-pub(super) fn become_command(guard: i32, command: &[OsString]) -> io::Result<ExitCode> {
+/// Becomes the command, once the guard has written its process id to the pipe `permit`. On Linux, the command is killed
+/// when the guard is. Returns only if the command cannot be run, and then with the code that a shell gives.
+pub(super) fn become_command(permit: RawFd, command: &[OsString]) -> io::Result<ExitCode> {
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
-    if getppid().as_raw() != guard {
+    let guard = io::read_to_string(reopen(permit, File::options().read(true))?)?;
+    if guard.parse() != Ok(getppid().as_raw()) {
         return Err(io::Error::other("the guard has ended"));
     }
     signals::unblock_all()?;

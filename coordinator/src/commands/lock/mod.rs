@@ -48,8 +48,8 @@ pub(super) async fn run(arguments: Lock) -> Result<ExitCode, CommandError> {
     if let Some(pipes) = guard {
         return guard::run(&pipes, &command).map_err(CommandError::Runtime);
     }
-    if let Some(guard) = tied_to {
-        return guard::become_command(guard, &command).map_err(CommandError::Runtime);
+    if let Some(permit) = tied_to {
+        return guard::become_command(permit, &command).map_err(CommandError::Runtime);
     }
     let subject = Subject::Lock(key.clone());
     let application = Application {
