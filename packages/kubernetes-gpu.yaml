@@ -44,7 +44,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: worker
-          image: registry.example.org/quorate:0.4.0
+          image: registry.example.org/quorate:0.5.0
           # Reports name a worker by its node and the end of its pod's name, within the 64 bytes of a name.
           command: [sh, -c, 'exec worker --name "$(printf %.64s "${NODE}_${POD##*-}")" "$@"', worker]
           args: [--gpu]

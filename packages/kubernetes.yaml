@@ -86,7 +86,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: coordinator
-          image: registry.example.org/quorate:0.4.0
+          image: registry.example.org/quorate:0.5.0
           # A coordinator that has a ledger resumes, and one without joins. The first founds the cluster if there is no
           # secret, and only once each of OTHERS has answered that it has no ledger either.
           command:
@@ -190,7 +190,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: worker
-          image: registry.example.org/quorate:0.4.0
+          image: registry.example.org/quorate:0.5.0
           # Reports name a worker by its node and the end of its pod's name, within the 64 bytes of a name.
           command: [sh, -c, 'exec worker --name "$(printf %.64s "${NODE}_${POD##*-}")" "$@"', worker]
           # Add --programs to run the programs that jobs supply.
@@ -257,7 +257,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: page
-          image: registry.example.org/quorate:0.4.0
+          image: registry.example.org/quorate:0.5.0
           # Add a --host for the name of your Ingress.
           command:
             - sh
