@@ -6,9 +6,9 @@
 //!
 //! The command stays in the caller's process group. The guard leaves that group before the command begins, so Ctrl-Z
 //! does not suspend it. It must leave the session too. A group is *orphaned* unless a member has a parent in another
-//! group of the same session. When an exit orphans a group that has a stopped member, the kernel sends SIGHUP to the
-//! whole group. A guard in the caller's session could be the only such parent, and the command's end would then hang up
-//! the caller.
+//! group of the same session. When an exit orphans a group that has a stopped member, the kernel sends SIGHUP to that
+//! group. A guard in the caller's session could be the only such parent, and the command's end would then hang up
+//! processes of the caller.
 
 use std::{
     ffi::OsString,
