@@ -20,6 +20,7 @@ const DIGITS_PER_STRAY_MIN: usize = 5;
 const LITERAL_SUFFIX_BYTES_MAX: usize = 4;
 
 /// Returns the length of the blank or comma at the start of `text`, or 0.
+#[inline]
 pub(super) fn separator_bytes(text: &[u8]) -> usize {
     match text {
         // With form feed, the end-of-file mark of DOS, and the no-break space of Latin-1.
@@ -35,12 +36,25 @@ pub(super) fn separator_bytes(text: &[u8]) -> usize {
     }
 }
 
+/// Faster than `contains` for a few bytes.
+pub(super) const fn is_among(byte: u8, mut bytes: &[u8]) -> bool {
+    while let [first, rest @ ..] = bytes {
+        if *first == byte {
+            return true;
+        }
+        bytes = rest;
+    }
+    false
+}
+
 /// Removes separators and the bytes in `also` from the start.
 pub(super) fn trim_start<'a>(mut text: &'a [u8], also: &[u8]) -> &'a [u8] {
-    while let Some(first) = text.first().filter(|first| !first.is_ascii_digit()) {
+    while let [first, rest @ ..] = text
+        && !first.is_ascii_digit()
+    {
         match separator_bytes(text) {
-            0 if also.contains(first) => text = &text[1..],
-            0 => break,
+            0 if !is_among(*first, also) => break,
+            0 | 1 => text = rest,
             bytes => text = &text[bytes..],
         }
     }
@@ -49,13 +63,15 @@ pub(super) fn trim_start<'a>(mut text: &'a [u8], also: &[u8]) -> &'a [u8] {
 
 /// Removes separators and the bytes in `also` from the end.
 pub(super) fn trim_end<'a>(mut text: &'a [u8], also: &[u8]) -> &'a [u8] {
-    while let Some(last) = text.last().filter(|last| !last.is_ascii_digit()) {
-        let ends_in = |bytes: &usize| separator_bytes(&text[text.len().saturating_sub(*bytes)..]) == *bytes;
-        match [3, 2, 1].into_iter().find(ends_in) {
-            Some(bytes) => text = &text[..text.len() - bytes],
-            None if also.contains(last) => text = &text[..text.len() - 1],
-            None => break,
-        }
+    while let [rest @ .., last] = text
+        && !last.is_ascii_digit()
+    {
+        text = match text {
+            [rest @ .., first, second, _] if separator_bytes(&[*first, *second, *last]) == 3 => rest,
+            [rest @ .., first, _] if separator_bytes(&[*first, *last]) == 2 => rest,
+            _ if separator_bytes(&[*last]) == 1 || is_among(*last, also) => rest,
+            _ => break,
+        };
     }
     text
 }
@@ -73,15 +89,19 @@ pub(super) fn without_ending(line: &[u8]) -> &[u8] {
     ellipsis.map_or(line, |line| trim_end(line, b"."))
 }
 
+/// Like [`separator_bytes`], with the `_` and `'` by which programming languages group digits.
+#[inline]
+pub(super) fn group_separator_bytes(text: &[u8]) -> usize {
+    if matches!(text, [b' ', ..] | [b'_' | b'\'', b'0'..=b'9', ..]) { 1 } else { separator_bytes(text) }
+}
+
 /// Appends the digits at the start of `text` to `digits`, skipping separators. Returns the rest of the text.
 pub(super) fn take_digits<'a>(mut text: &'a [u8], digits: &mut Vec<u8>) -> &'a [u8] {
     loop {
         let (group, rest) = text.split_at(leading_digits(text));
         digits.extend_from_slice(group);
         text = rest;
-        // Programming languages group digits with `_` or `'`.
-        let is_group_mark = matches!(text, [b' ', ..] | [b'_' | b'\'', b'0'..=b'9', ..]);
-        match if is_group_mark { 1 } else { separator_bytes(text) } {
+        match group_separator_bytes(text) {
             0 => return text,
             bytes => text = &text[bytes..],
         }
@@ -97,29 +117,40 @@ pub(super) fn take_digits_in<'a>(radix: Radix, text: &'a [u8], digits: &mut Vec<
             &text[end - take_digits(&text[..end], digits).len()..]
         }
         Radix::Hexadecimal => {
-            let take = |group: &[u8]| digits.extend(group.iter().map(u8::to_ascii_lowercase));
+            let take = |group: &[u8]| {
+                digits.extend(group.iter().map(u8::to_ascii_lowercase));
+                true
+            };
             hexadecimal_groups(text, take)
         }
     }
 }
 
 /// Shows each group of hexadecimal digits at the start of `text` to `visit`, without a prefix `0x`. A word that only
-/// begins like a group is none. Returns the rest of the text.
-fn hexadecimal_groups(mut text: &[u8], mut visit: impl FnMut(&[u8])) -> &[u8] {
+/// begins like a group is none. Stops when `visit` returns false. Returns the rest of the text.
+pub(super) fn hexadecimal_groups(text: &[u8], mut visit: impl FnMut(&[u8]) -> bool) -> &[u8] {
+    let mut word = trim_start(text, b"");
     loop {
-        let word = trim_start(text, b"");
-        let number = word.strip_prefix(b"0x").or_else(|| word.strip_prefix(b"0X")).unwrap_or(word);
-        let (group, rest) =
-            number.split_at(number.iter().take_while(|byte| byte.is_ascii_hexdigit()).count());
-        let is_word = rest.first().is_some_and(|next| next.is_ascii_alphabetic() || *next == b':')
-            && count_digits(group) == 0;
-        if group.is_empty() || is_word {
+        let number = if let [b'0', b'x' | b'X', number @ ..] = word { number } else { word };
+        let mut rest = number;
+        while let [b'0'..=b'9' | b'a'..=b'f' | b'A'..=b'F', after @ ..] = rest {
+            rest = after;
+        }
+        let group = &number[..number.len() - rest.len()];
+        let is_word = matches!(rest, [b'a'..=b'z' | b'A'..=b'Z' | b':', ..]) && count_digits(group) == 0;
+        if rest.len() == number.len() || is_word {
             return word;
         }
-        visit(group);
-        let is_literal =
-            number.len() < word.len() || rest.iter().take(LITERAL_SUFFIX_BYTES_MAX).any(|byte| *byte == b',');
-        text = if is_literal { trim_start(rest, b"uUlL") } else { rest };
+        if !visit(group) {
+            return rest;
+        }
+        let is_literal = || {
+            number.len() < word.len() || rest.iter().take(LITERAL_SUFFIX_BYTES_MAX).any(|byte| *byte == b',')
+        };
+        word = match trim_start(rest, b"") {
+            suffix @ [b'u' | b'U' | b'l' | b'L', ..] if is_literal() => trim_start(suffix, b"uUlL"),
+            next => next,
+        };
     }
 }
 
@@ -171,6 +202,16 @@ pub(super) fn cell_bytes(text: &[u8]) -> Option<usize> {
 }
 
 pub(super) fn leading_digits(text: &[u8]) -> usize {
+    match text {
+        [b'0'..=b'9', b'0'..=b'9', b'0'..=b'9', b'0'..=b'9', ..] => leading_digits_in_blocks(text),
+        [b'0'..=b'9', b'0'..=b'9', b'0'..=b'9', ..] => 3,
+        [b'0'..=b'9', b'0'..=b'9', ..] => 2,
+        [b'0'..=b'9', ..] => 1,
+        _ => 0,
+    }
+}
+
+fn leading_digits_in_blocks(text: &[u8]) -> usize {
     const ONES: u128 = u128::MAX / 255;
     let (blocks, rest) = text.as_chunks::<16>();
     for (index, block) in blocks.iter().enumerate() {
@@ -213,8 +254,8 @@ pub(super) fn looks_like_digits(line: &[u8]) -> bool {
     let mut digits = 0;
     let mut run = 0;
     let mut others = 0;
-    while let Some(byte) = rest.first() {
-        let separator = separator_bytes(rest);
+    while let [byte, after @ ..] = rest {
+        let separator = if byte.is_ascii_alphanumeric() { 0 } else { separator_bytes(rest) };
         if byte.is_ascii_digit() {
             digits += 1;
             run += 1;
@@ -225,7 +266,7 @@ pub(super) fn looks_like_digits(line: &[u8]) -> bool {
             others += 1;
             run = 0;
         }
-        rest = &rest[separator.max(1)..];
+        rest = if separator > 1 { &rest[separator..] } else { after };
     }
     digits > 0
         && (DIGITS_PER_STRAY_MIN * others <= digits
@@ -236,13 +277,13 @@ pub(super) fn looks_like_digits(line: &[u8]) -> bool {
 pub(super) fn looks_hexadecimal(line: &[u8]) -> bool {
     const LETTERS_MIN: usize = 2;
     const DIGITS_MIN: usize = 4;
-    let value = line.rsplit(|byte| *byte == b'=').next().unwrap_or(line);
+    let value = &line[memchr::memrchr(b'=', line).map_or(0, |sign| sign + 1)..];
+    if !value.iter().all(|byte| byte.is_ascii_hexdigit() || b" \t.,:x\\".contains(byte)) {
+        return false;
+    }
     let letters = value.iter().filter(|byte| byte.is_ascii_alphabetic()).count();
     let digits = count_digits(value);
-    value.iter().all(|byte| byte.is_ascii_hexdigit() || b" \t.,:x\\".contains(byte))
-        && letters >= LETTERS_MIN
-        && digits >= DIGITS_MIN
-        && DIGITS_PER_LETTER_MAX * letters >= digits
+    letters >= LETTERS_MIN && digits >= DIGITS_MIN && DIGITS_PER_LETTER_MAX * letters >= digits
 }
 
 pub(super) fn count_characters(text: &[u8]) -> u64 {

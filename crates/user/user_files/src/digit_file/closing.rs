@@ -39,10 +39,17 @@ enum StatedPrecision {
 impl NumberSuffix {
     /// Reads the suffix at the start of `text`. Returns `None` if there is none.
     pub(super) fn at(text: &[u8], radix: Radix) -> Option<Self> {
+        if matches!(text, [b'0'..=b'9' | b'.' | b',' | b';' | b':', ..]) {
+            return None;
+        }
         let text = String::from_utf8_lossy(&text[..text.len().min(SUFFIX_BYTES_MAX)]);
-        let joined = text.replace("\\\r\n", "").replace("\\\n", "");
+        let joined = if text.contains('\\') {
+            text.replace("\\\r\n", "").replace("\\\n", "").into()
+        } else {
+            text.clone()
+        };
         let mut suffix = Self::default();
-        let mut rest = joined.as_str();
+        let mut rest = &*joined;
         if let Some(mark) = rest.strip_prefix('`') {
             let accuracy = mark.strip_prefix('`');
             let kind = if accuracy.is_some() {

@@ -6,12 +6,12 @@ use job::claims::Radix;
 use super::{
     characters::{GROUP_DIGITS_MIN, leading_digits},
     gap::TextGap,
-    groups::DigitGroup,
-    likeness::{Likeness, Recognition},
+    groups::{DigitGroup, group_from_end},
+    likeness::{Likeness, PREFIX_DIGITS, Recognition, known_digits},
 };
 
 /// How much text is examined.
-const SAMPLE_BYTES: usize = 1024;
+pub(super) const SAMPLE_BYTES: usize = 1024;
 /// How many digits are gathered: those that are known of a constant, in binary too.
 const GATHERED_DIGITS: usize = 48;
 /// Fewer digits may be a row of a table.
@@ -25,52 +25,105 @@ const NUMBER_DIGITS_MAX: usize = 13;
 /// At most this many of those are as wide as a group of digits.
 const WIDE_NUMBERS_MAX: usize = 2;
 
-fn sample(text: &[u8], radix: Radix) -> impl Iterator<Item = DigitGroup<'_>> {
+fn sample(text: &[u8], radix: Radix) -> impl Iterator<Item = DigitGroup<'_>> + Clone {
     DigitGroup::all(&text[..text.len().min(SAMPLE_BYTES)], radix)
 }
 
-/// If `text` starts with a few digits in a line of a log, returns the groups that have their place in each line.
-fn column(text: &[u8], radix: Radix) -> Option<impl Iterator<Item = DigitGroup<'_>>> {
-    let first = sample(text, radix).next().filter(|first| first.width() < LINE_DIGITS_MIN)?;
-    let later_groups = first.onward_in_line().count() - 1;
-    let lines = text[..text.len().min(SAMPLE_BYTES)].split(|byte| *byte == b'\n').skip(1);
-    let below = lines.map_while(move |line| {
-        let index = DigitGroup::all(line, radix).count().checked_sub(later_groups + 1)?;
-        let is_in_log = first.width() >= GROUP_DIGITS_MIN || TextGap(line).has_letters();
-        DigitGroup::all(line, radix).nth(index).filter(|group| is_in_log && group.width() == first.width())
-    });
-    Some(std::iter::once(first).chain(below))
+/// Collects the first digits of a number, until they suffice or cannot be those of a known constant.
+#[derive(Clone, Copy)]
+struct Gathering<'a> {
+    integer: Option<&'a [u8]>,
+    radix: Radix,
+    likeness: &'a Likeness,
+    digits: [u8; GATHERED_DIGITS],
+    count: usize,
 }
 
-/// Recognises the digits at the start of `text`: those of all groups up to a word, or else without the short numbers
-/// that follow the first line, or else those of a narrow column.
+impl Gathering<'_> {
+    /// Whether the digits are decimal, and no integer part can shift them.
+    fn is_bare(&self) -> bool {
+        self.integer.is_none() && self.radix == Radix::Decimal
+    }
+
+    /// Appends a group. Returns whether more digits could change the result.
+    fn push(&mut self, mut group: &[u8]) -> bool {
+        let is_bare = self.is_bare();
+        let wanted = if is_bare { known_digits(self.radix) } else { GATHERED_DIGITS };
+        while let [digit, rest @ ..] = group {
+            self.digits[self.count] = digit.to_ascii_lowercase();
+            self.count += 1;
+            let is_unknown =
+                is_bare && self.count == PREFIX_DIGITS && !self.likeness.may_recognise(&self.digits);
+            if is_unknown || self.count == wanted {
+                return false;
+            }
+            group = rest;
+        }
+        true
+    }
+
+    fn finish(&self) -> Option<Recognition> {
+        (self.count >= GATHERED_DIGITS_MIN)
+            .then(|| self.likeness.recognise(self.integer, &self.digits[..self.count], self.radix))?
+    }
+
+    fn finish_with<'t>(mut self, mut groups: impl Iterator<Item = &'t [u8]>) -> Option<Recognition> {
+        while groups.next().is_some_and(|group| self.push(group)) {}
+        self.finish()
+    }
+
+    /// Takes all groups up to a word, or else leaves out the short numbers that follow the first line.
+    fn in_rows(mut self, text: &[u8]) -> Option<Recognition> {
+        let is_joined = |group: &DigitGroup<'_>| match group.gap_before() {
+            TextGap([] | [b' ' | b',' | b'\n']) => true,
+            gap => !gap.has_letters() && !gap.has_any(b".?"),
+        };
+        let mut groups = sample(text, self.radix);
+        while self.count < LINE_DIGITS_MIN {
+            if !self.push(groups.next().filter(is_joined)?.digits()) {
+                return self.finish();
+            }
+        }
+        if self.is_bare() && !self.likeness.may_recognise_with_more(&self.digits[..self.count]) {
+            return None;
+        }
+        self.finish_with(groups.clone().take_while(is_joined).map(DigitGroup::digits)).or_else(|| {
+            self.finish_with(groups.map(DigitGroup::digits).filter(|group| group.len() >= GROUP_DIGITS_MIN))
+        })
+    }
+
+    /// If `text` starts with a few digits in a line of a log, takes the groups that have their place in each line.
+    fn in_column(mut self, text: &[u8]) -> Option<Recognition> {
+        let radix = self.radix;
+        let first = sample(text, radix).next().filter(|first| first.width() < LINE_DIGITS_MIN)?;
+        if !self.push(first.digits()) {
+            return None;
+        }
+        let text = &text[..text.len().min(SAMPLE_BYTES)];
+        let mut line_ends = memchr::memchr_iter(b'\n', text);
+        let mut line_start = line_ends.next()? + 1;
+        let mut later_groups = None;
+        self.finish_with(line_ends.chain([text.len()]).map_while(|line_end| {
+            let line = &text[line_start..line_end];
+            line_start = line_end + 1;
+            if first.width() < GROUP_DIGITS_MIN && !TextGap(line).has_letters() {
+                return None;
+            }
+            let later_groups = *later_groups.get_or_insert_with(|| first.later_in_line().count());
+            group_from_end(line, later_groups, radix).filter(|group| group.len() == first.width())
+        }))
+    }
+}
+
+/// Recognises the digits at the start of `text`, in rows or else in a narrow column.
 pub(super) fn recognise(
     integer: Option<&[u8]>,
     text: &[u8],
     radix: Radix,
     likeness: &Likeness,
 ) -> Option<Recognition> {
-    let recognise = |groups: &mut dyn Iterator<Item = DigitGroup<'_>>| {
-        let digits: Vec<u8> =
-            groups.flat_map(DigitGroup::digits).take(GATHERED_DIGITS).map(u8::to_ascii_lowercase).collect();
-        (digits.len() >= GATHERED_DIGITS_MIN).then(|| likeness.recognise(integer, &digits, radix))?
-    };
-    let is_joined =
-        |group: &DigitGroup<'_>| !group.gap_before().has_letters() && !group.gap_before().has_any(b"?.");
-    recognise(&mut sample(text, radix).take_while(is_joined))
-        .or_else(|| {
-            let mut digits = 0;
-            let mut groups = sample(text, radix)
-                .map_while(|group| {
-                    let is_in_first_line = digits < LINE_DIGITS_MIN;
-                    digits += group.width();
-                    let is_taken = is_in_first_line || group.width() >= GROUP_DIGITS_MIN;
-                    (!is_in_first_line || is_joined(&group)).then_some(is_taken.then_some(group))
-                })
-                .flatten();
-            recognise(&mut groups)
-        })
-        .or_else(|| recognise(&mut column(text, radix)?))
+    let gathering = Gathering { integer, radix, likeness, digits: [0; GATHERED_DIGITS], count: 0 };
+    gathering.in_rows(text).or_else(|| gathering.in_column(text))
 }
 
 /// Returns the byte at which the digits of a known constant start, if only a few short numbers precede them. They start
@@ -110,8 +163,10 @@ pub(super) fn find(
 pub(super) fn is_aside(label: TextGap<'_>, text: &[u8], likeness: &Likeness) -> bool {
     let (written, rest) = text.split_at(leading_digits(&text[..text.len().min(SAMPLE_BYTES)]));
     let Some((start, recognised)) = find(text, usize::MAX, Radix::Decimal, likeness) else { return false };
-    let is_right = recognise(Some(written), &text[start..], Radix::Decimal, likeness)
-        .is_some_and(|it| it.has_integer_part);
+    let is_right = || {
+        recognise(Some(written), &text[start..], Radix::Decimal, likeness)
+            .is_some_and(|it| it.has_integer_part)
+    };
     if start == 0 || written.is_empty() {
         return false;
     }
@@ -137,5 +192,5 @@ pub(super) fn is_aside(label: TextGap<'_>, text: &[u8], likeness: &Likeness) -> 
         [_] => gap.is_plain() && !(gap.ends_line() && label.has_letters() && !label.has_any(b"=")),
         _ => false,
     };
-    recognised.has_integer_part || is_line_number || !(is_right || has_point || is_adjacent)
+    recognised.has_integer_part || is_line_number || !(has_point || is_adjacent || is_right())
 }

@@ -3,7 +3,9 @@
 use job::claims::Radix;
 
 use super::{
-    characters::{count_digits, first_character, leading_digits, trim_start},
+    characters::{
+        LONG_RUN_DIGITS, THOUSANDS_DIGITS, count_digits, first_character, leading_digits, trim_start,
+    },
     gap::TextGap,
 };
 
@@ -29,21 +31,66 @@ pub(super) fn width_at(text: &[u8], radix: Radix) -> usize {
     leading_digits(text)
 }
 
+/// Whether digits behind this text are the number of a character in markup.
+const fn opens_entity(text: &[u8]) -> bool {
+    matches!(text, [.., b'&', b'#'] | [.., b'&', b'#', b'x'])
+}
+
+/// Returns the digits of the group that `later_groups` others follow in a line.
+pub(super) fn group_from_end(mut line: &[u8], later_groups: usize, radix: Radix) -> Option<&[u8]> {
+    if radix == Radix::Hexadecimal {
+        let index = DigitGroup::all(line, radix).count().checked_sub(later_groups + 1)?;
+        return DigitGroup::all(line, radix).nth(index).map(DigitGroup::digits);
+    }
+    let mut groups = 0;
+    while let [rest @ .., last] = line {
+        let through_group = line;
+        line = rest;
+        if last.is_ascii_digit() {
+            while let [rest @ .., b'0'..=b'9'] = line {
+                line = rest;
+            }
+            groups += usize::from(!opens_entity(line));
+            if groups > later_groups {
+                return Some(&through_group[line.len()..]);
+            }
+        }
+    }
+    None
+}
+
 impl<'t> DigitGroup<'t> {
-    pub(super) fn all(text: &'t [u8], radix: Radix) -> impl Iterator<Item = Self> {
-        let mut from = 0;
-        std::iter::from_fn(move || Self::find(text, from, radix).inspect(|group| from = group.end))
+    pub(super) fn all(text: &'t [u8], radix: Radix) -> impl Iterator<Item = Self> + Clone {
+        Self::behind(text, 0, radix)
     }
 
-    fn find(text: &'t [u8], previous_end: usize, radix: Radix) -> Option<Self> {
+    /// Iterates over the groups behind one that ends at byte `from`.
+    pub(super) fn behind(
+        text: &'t [u8],
+        mut from: usize,
+        radix: Radix,
+    ) -> impl Iterator<Item = Self> + Clone {
+        std::iter::from_fn(move || Self::find::<false>(text, from, radix).inspect(|group| from = group.end))
+    }
+
+    fn find<const IS_IN_LINE: bool>(text: &'t [u8], previous_end: usize, radix: Radix) -> Option<Self> {
         let is_hexadecimal = radix == Radix::Hexadecimal;
-        let is_digit = |byte: &u8| byte.is_ascii_digit() || is_hexadecimal && byte.is_ascii_hexdigit();
         let mut end = previous_end;
         loop {
-            let start = end + text[end..].iter().position(is_digit)?;
-            end = start + width_at(&text[start..], radix);
+            let mut rest = &text[end..];
+            loop {
+                match rest {
+                    [] => return None,
+                    [b'\r' | b'\n', ..] if IS_IN_LINE => return None,
+                    [b'0'..=b'9', ..] => break,
+                    [letter, ..] if is_hexadecimal && letter.is_ascii_hexdigit() => break,
+                    [_, after @ ..] => rest = after,
+                }
+            }
+            let start = text.len() - rest.len();
+            end = start + width_at(rest, radix);
             let group = Self { text, radix, previous_end, start, end };
-            let is_entity = matches!(text[..start], [.., b'&', b'#'] | [.., b'&', b'#', b'x']);
+            let is_entity = opens_entity(&text[..start]);
             let is_word = || {
                 let is_followed = group
                     .rest()
@@ -68,7 +115,15 @@ impl<'t> DigitGroup<'t> {
     }
 
     pub(super) fn value(self) -> Option<u64> {
-        str::from_utf8(self.digits()).ok()?.parse().ok()
+        let mut digits = self.digits();
+        let mut value = 0_u128;
+        while let [digit @ b'0'..=b'9', rest @ ..] = digits
+            && value <= u64::MAX.into()
+        {
+            value = 10 * value + u128::from(digit - b'0');
+            digits = rest;
+        }
+        if digits.is_empty() { u64::try_from(value).ok() } else { None }
     }
 
     /// All text before the group, with any other groups.
@@ -81,6 +136,11 @@ impl<'t> DigitGroup<'t> {
         TextGap(&self.text[self.previous_end..self.start])
     }
 
+    /// All text up to the end of the previous group.
+    pub(super) fn text_before_gap(self) -> TextGap<'t> {
+        TextGap(&self.text[..self.previous_end])
+    }
+
     pub(super) const fn is_first(self) -> bool {
         self.previous_end == 0
     }
@@ -90,48 +150,80 @@ impl<'t> DigitGroup<'t> {
         &self.text[self.end..]
     }
 
+    /// The text in which the end of the line is sought.
+    pub(super) fn sample_after(self) -> &'t [u8] {
+        &self.text[self.end..self.text.len().min(self.end + LINE_BYTES_MAX)]
+    }
+
     pub(super) fn rest_of_line(self) -> TextGap<'t> {
-        TextGap(&self.rest()[..self.rest().len().min(LINE_BYTES_MAX)]).first_line()
+        TextGap(self.sample_after()).first_line()
     }
 
     /// This group and the next ones in its line.
     pub(super) fn onward_in_line(self) -> impl Iterator<Item = Self> {
-        let line = &self.text[..self.end + self.rest_of_line().0.len()];
-        std::iter::successors(Some(self), move |group| {
-            Self::find(line, group.end, self.radix).map(|next| Self { text: self.text, ..next })
+        std::iter::once(self).chain(self.later_in_line())
+    }
+
+    pub(super) fn later_in_line(self) -> impl Iterator<Item = Self> {
+        let sample = &self.text[..self.text.len().min(self.end + LINE_BYTES_MAX)];
+        let mut from = self.end;
+        std::iter::from_fn(move || {
+            let next = Self::find::<true>(sample, from, self.radix)?;
+            from = next.end;
+            Some(Self { text: self.text, ..next })
         })
     }
 
     pub(super) fn next_in_line(self) -> Option<Self> {
-        self.onward_in_line().nth(1)
+        self.later_in_line().next()
+    }
+
+    /// Whether a decimal point or a comma of thousands joins this group and the next in its line.
+    pub(super) fn is_joined_by_point(self, next: Self) -> bool {
+        match next.gap_before().0 {
+            b"." => self.width() < LONG_RUN_DIGITS,
+            b"," => self.width() <= THOUSANDS_DIGITS && next.width() == THOUSANDS_DIGITS,
+            _ => false,
+        }
     }
 
     /// Whether only blanks and digits follow in the line.
     pub(super) fn has_bare_line(self) -> bool {
-        self.rest_of_line().0.iter().all(|byte| *byte == b' ' || byte.is_ascii_digit())
+        let mut text = self.sample_after();
+        while let [b' ' | b'0'..=b'9', rest @ ..] = text {
+            text = rest;
+        }
+        matches!(text, [] | [b'\r' | b'\n', ..])
     }
 
     pub(super) fn is_alone_in_line(self) -> bool {
         self.gap_before().ends_line() && self.next_in_line().is_none()
     }
 
-    /// Whether the group's line ends like the one in which the text starts.
-    pub(super) fn ends_like_line_above(self) -> bool {
-        let ending = self.gap().first_line().shape();
-        self.onward_in_line().any(|group| group.rest_of_line().shape() == ending)
-    }
-
     /// Counts the digits of the *row* that starts here: groups of this width in one line, and a shorter last one.
     pub(super) fn row_digits(self) -> usize {
+        self.row_digits_up_to(usize::MAX)
+    }
+
+    /// Whether the row that starts here has at least this many digits.
+    pub(super) fn has_row_of(self, digits: usize) -> bool {
+        self.row_digits_up_to(digits) >= digits
+    }
+
+    /// Like [`Self::row_digits`], but may stop counting once there are `enough`.
+    pub(super) fn row_digits_up_to(self, enough: usize) -> usize {
         let mut digits = self.width();
         let mut separator = None;
-        for group in self.onward_in_line().skip(1) {
-            let shape = group.gap_before().shape();
+        let mut later = self.later_in_line();
+        while digits < enough
+            && let Some(group) = later.next()
+        {
             if group.width() != self.width() {
-                let is_last = group.width() < self.width() && separator == Some(shape);
+                let is_last = group.width() < self.width()
+                    && separator.is_some_and(|gap: TextGap<'_>| gap.shape() == group.gap_before().shape());
                 return digits + if is_last { group.width() } else { 0 };
             }
-            separator = Some(shape);
+            separator = Some(group.gap_before());
             digits += group.width();
         }
         digits
@@ -139,10 +231,10 @@ impl<'t> DigitGroup<'t> {
 
     /// Whether the group ends a name or is part of a checksum.
     pub(super) fn follows_letter(self) -> bool {
-        let before = self.gap().0;
+        let before @ [.., b'a'..=b'z' | b'A'..=b'Z'] = self.gap().0 else { return false };
         let letters = before.iter().rev().take_while(|byte| byte.is_ascii_alphabetic()).take(16).count();
         let is_prefix = self.radix == Radix::Hexadecimal && matches!(before, [.., b'0', b'x' | b'X']);
-        letters > 0 && !is_prefix && !before[..before.len() - letters].ends_with(b"\\")
+        !is_prefix && !before[..before.len() - letters].ends_with(b"\\")
     }
 
     /// Whether a word follows, as in `5 seconds` or `1. Thanks`.
@@ -150,8 +242,9 @@ impl<'t> DigitGroup<'t> {
         let line = self.rest_of_line().0;
         let rest = trim_start(line, b".):");
         let is_group =
-            self.next_in_line().is_some_and(|next| next.start == self.end + line.len() - rest.len());
-        let is_suffix = rest.len() == line.len() && TextGap(rest).slip_bytes().is_some() && rest[0] != b's';
-        first_character(rest).is_some_and(char::is_alphabetic) && !is_group && !is_suffix
+            || self.next_in_line().is_some_and(|next| next.start == self.end + line.len() - rest.len());
+        let is_suffix =
+            || rest.len() == line.len() && TextGap(rest).slip_bytes().is_some() && rest[0] != b's';
+        first_character(rest).is_some_and(char::is_alphabetic) && !is_group() && !is_suffix()
     }
 }

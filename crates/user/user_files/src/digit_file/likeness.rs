@@ -24,6 +24,8 @@ const LONG_DECIMALS_MIN: usize = 10;
 const NEAR_LEADING_DIGITS: usize = 3;
 /// How many digits of a number are examined.
 pub(super) const SAMPLE_DIGITS: usize = 64;
+/// This many first decimal digits show for most numbers that they are no known constant.
+pub(super) const PREFIX_DIGITS: usize = 6;
 
 /// Decimals 41 to 50, with which published tables of spot checks begin.
 const FIRST_SPOTS: [(Constant, &[u8]); 11] = [
@@ -45,6 +47,71 @@ static KNOWN: LazyLock<Vec<KnownValue>> = LazyLock::new(|| {
     let logarithms = (3..=ARGUMENT_MAX).map(Constant::Ln);
     Constant::without_argument().chain(roots).chain(logarithms).flat_map(KnownValue::all_of).collect()
 });
+
+/// A bit for each [`prefix_value`] that differs from that of a known value in at most one digit, as [`agree`] allows.
+static KNOWN_PREFIXES: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    let mut bits = vec![0; prefix_value(&[b'9'; PREFIX_DIGITS]) / 8 + 1];
+    for known in KNOWN.iter().flat_map(KnownValue::decimal_beginnings) {
+        for at in 0..PREFIX_DIGITS {
+            let mut prefix = known.to_vec();
+            for digit in b'0'..=b'9' {
+                prefix[at] = digit;
+                let value = prefix_value(&prefix);
+                bits[value / 8] |= 1 << (value % 8);
+            }
+        }
+    }
+    bits
+});
+
+fn prefix_value(decimals: &[u8]) -> usize {
+    decimals[..PREFIX_DIGITS].iter().fold(0, |value, digit| 10 * value + usize::from(digit - b'0'))
+}
+
+/// The length of the longest decimal integer part in [`KNOWN`].
+static KNOWN_INTEGER_DIGITS_MAX: LazyLock<usize> =
+    LazyLock::new(|| KNOWN.iter().map(|value| value.spelling(Radix::Decimal).point).max().unwrap_or(0));
+
+static KNOWN_INDEX: LazyLock<KnownIndex> = LazyLock::new(KnownIndex::new);
+
+/// A hash table from blocks of first digits to positions in [`KNOWN`].
+///
+/// The first digits form more blocks than [`agree`] allows mismatches, so digits that agree have an equal block.
+struct KnownIndex(Vec<Vec<usize>>);
+
+impl KnownIndex {
+    const BUCKETS: usize = 8191;
+
+    fn new() -> Self {
+        let mut buckets = vec![Vec::new(); Self::BUCKETS];
+        for (position, value) in KNOWN.iter().enumerate() {
+            for radix in Radix::ALL {
+                let known = value.spelling(radix);
+                for digits in [&known.digits, known.fraction(), significant(&known.digits)] {
+                    Self::buckets(digits, radix).for_each(|bucket| buckets[bucket].push(position));
+                }
+            }
+        }
+        buckets.iter_mut().for_each(Vec::dedup);
+        Self(buckets)
+    }
+
+    fn buckets(digits: &[u8], radix: Radix) -> impl Iterator<Item = usize> {
+        let blocks = mismatches_max(known_digits(radix), radix).unwrap_or(0) + 1;
+        let block_digits = EVIDENCE_MIN.div_ceil(worth(radix)) / blocks;
+        digits.chunks(block_digits).take(blocks).enumerate().map(|(index, block)| {
+            block.iter().fold(index, |hash, digit| hash.wrapping_mul(31).wrapping_add((*digit).into()))
+                % Self::BUCKETS
+        })
+    }
+
+    /// Returns the first result of `test` in the order of [`KNOWN`]. Skips values with which the digits cannot agree.
+    fn find<T>(&self, digits: &[u8], radix: Radix, test: impl Fn(&KnownValue) -> Option<T>) -> Option<T> {
+        let first_in =
+            |bucket: usize| self.0[bucket].iter().find(|position| test(&KNOWN[**position]).is_some());
+        test(&KNOWN[*Self::buckets(digits, radix).filter_map(first_in).min()?])
+    }
+}
 
 /// A version whose rules for reading a file are in `history/`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,6 +175,8 @@ pub(super) struct Recognition {
 /// Knows the claimed constant, and the others.
 pub(super) struct Likeness {
     claimed: Vec<KnownValue>,
+    /// Whether the claimed constant is missing from [`KNOWN`].
+    is_claim_rare: bool,
     /// Set if the file is read for an earlier manifest.
     version: Option<EarlierManifest>,
 }
@@ -121,6 +190,16 @@ impl KnownValue {
             let value = constant.approximation() * if is_doubled { 2.0 } else { 1.0 };
             Self { constant, is_doubled, spellings: Radix::ALL.map(|radix| KnownDigits::of(value, radix)) }
         })
+    }
+
+    /// The first digits with and without the integer part.
+    fn decimal_beginnings(&self) -> [&[u8]; 2] {
+        let known = self.spelling(Radix::Decimal);
+        [&known.digits, known.fraction()]
+    }
+
+    fn may_begin_with(&self, decimals: &[u8]) -> bool {
+        self.decimal_beginnings().iter().any(|known| differ_at_most(decimals, known, 1))
     }
 
     fn spelling(&self, radix: Radix) -> &KnownDigits {
@@ -139,13 +218,7 @@ impl KnownDigits {
         let mut digits = radix.write(value as u64).into_bytes();
         let point = digits.len();
         let mut fraction = (value.fract() * 2_f64.powi(FRACTION_BITS)) as u64;
-        // A double determines this many digits.
-        let count = match radix {
-            Radix::Binary => 48,
-            Radix::Decimal => 14,
-            Radix::Hexadecimal => 12,
-        };
-        while digits.len() < count {
+        while digits.len() < known_digits(radix) {
             fraction *= u64::from(radix.base());
             digits.extend(radix.write(fraction >> FRACTION_BITS).bytes());
             fraction %= 1 << FRACTION_BITS;
@@ -164,7 +237,8 @@ impl KnownDigits {
 
 impl Likeness {
     pub(super) fn to(claimed: Constant) -> Self {
-        Self { claimed: KnownValue::all_of(claimed).collect(), version: None }
+        let is_claim_rare = KNOWN.iter().all(|value| value.constant != claimed);
+        Self { claimed: KnownValue::all_of(claimed).collect(), is_claim_rare, version: None }
     }
 
     pub(super) fn of_version(version: EarlierManifest, claimed: Constant) -> Self {
@@ -173,7 +247,7 @@ impl Likeness {
 
     /// Treats all known constants alike.
     pub(super) const fn unclaimed() -> Self {
-        Self { claimed: Vec::new(), version: None }
+        Self { claimed: Vec::new(), is_claim_rare: false, version: None }
     }
 
     /// Whether nothing is recognised.
@@ -199,6 +273,31 @@ impl Likeness {
         known.map_or((&[], &[]), |known| (known.integer(), &known.fraction()[..NEAR_DECIMALS]))
     }
 
+    /// Whether decimals without a point could be recognised, judging by their first [`PREFIX_DIGITS`].
+    pub(super) fn may_recognise(&self, decimals: &[u8]) -> bool {
+        let value = prefix_value(decimals);
+        KNOWN_PREFIXES[value / 8] & (1 << (value % 8)) != 0
+            || self.is_claim_rare
+                && self.claimed.iter().any(|value| value.may_begin_with(&decimals[..PREFIX_DIGITS]))
+    }
+
+    /// Whether ten or more decimals without a point could be recognised if more followed.
+    pub(super) fn may_recognise_with_more(&self, decimals: &[u8]) -> bool {
+        let test = |value: &KnownValue| value.may_begin_with(decimals).then_some(());
+        self.claimed
+            .iter()
+            .find_map(test)
+            .or_else(|| KNOWN_INDEX.find(decimals, Radix::Decimal, test))
+            .is_some()
+    }
+
+    /// Whether a known value could have this decimal integer part.
+    pub(super) fn may_recognise_integer(&self, integer: &[u8]) -> bool {
+        let digits = significant(integer).len();
+        digits <= *KNOWN_INTEGER_DIGITS_MAX
+            || self.claimed.iter().any(|value| digits == value.spelling(Radix::Decimal).point)
+    }
+
     /// Finds the known value with which a number starts. `integer` is `None` if it has no point.
     pub(super) fn recognise(
         &self,
@@ -206,7 +305,8 @@ impl Likeness {
         digits: &[u8],
         radix: Radix,
     ) -> Option<Recognition> {
-        if self.is_blind() {
+        let is_bare = integer.is_none() && radix == Radix::Decimal;
+        if self.is_blind() || is_bare && (digits.len() < PREFIX_DIGITS || !self.may_recognise(digits)) {
             return None;
         }
         let recognition = |value: &KnownValue, point, has_integer_part| Recognition {
@@ -235,9 +335,14 @@ impl Likeness {
             agree(significant(whole), significant(&known.digits), radix)
                 .then(|| recognition(value, PointPlace::After(point), false))
         };
-        let movable = if self.claimed.is_empty() { &KNOWN[..] } else { &self.claimed };
         let claimed = self.claimed.iter().find_map(in_place);
-        claimed.or_else(|| KNOWN.iter().find_map(in_place)).or_else(|| movable.iter().find_map(shifted))
+        claimed.or_else(|| KNOWN_INDEX.find(digits, radix, in_place)).or_else(|| {
+            if self.has_claim() {
+                self.claimed.iter().find_map(shifted)
+            } else {
+                KNOWN_INDEX.find(significant(whole.as_deref()?), radix, shifted)
+            }
+        })
     }
 
     /// Recognises only twice the claimed constant, in decimals without a point.
@@ -305,16 +410,46 @@ fn significant(digits: &[u8]) -> &[u8] {
     &digits[digits.iter().take_while(|digit| **digit == b'0').count()..]
 }
 
-fn agree(found: &[u8], known: &[u8], radix: Radix) -> bool {
-    let worth = match radix {
+/// A double determines this many digits.
+pub(super) const fn known_digits(radix: Radix) -> usize {
+    match radix {
+        Radix::Binary => 48,
+        Radix::Decimal => 14,
+        Radix::Hexadecimal => 12,
+    }
+}
+
+/// The evidence of one equal digit, in hundredths of a bit.
+const fn worth(radix: Radix) -> usize {
+    match radix {
         Radix::Binary => 100,
         Radix::Decimal => 332,
         Radix::Hexadecimal => 400,
-    };
-    let count = found.len().min(known.len());
-    let Some(spare) = (count * worth).checked_sub(EVIDENCE_MIN) else { return false };
-    let mut mismatches = (0..count).filter(|at| found[*at] != known[*at]);
-    mismatches.nth(spare / (worth + MISMATCH_COST)).is_none()
+    }
+}
+
+/// Returns how many of `count` digits may differ, or `None` if they are too few to agree.
+fn mismatches_max(count: usize, radix: Radix) -> Option<usize> {
+    Some((count * worth(radix)).checked_sub(EVIDENCE_MIN)? / (worth(radix) + MISMATCH_COST))
+}
+
+fn agree(found: &[u8], known: &[u8], radix: Radix) -> bool {
+    mismatches_max(found.len().min(known.len()), radix)
+        .is_some_and(|allowed| differ_at_most(found, known, allowed))
+}
+
+/// Compares as many digits as both have.
+fn differ_at_most(mut found: &[u8], mut known: &[u8], allowed: usize) -> bool {
+    let mut mismatches = 0;
+    while let [one, found_rest @ ..] = found
+        && let [other, known_rest @ ..] = known
+        && mismatches <= allowed
+    {
+        mismatches += usize::from(*one != *other);
+        found = found_rest;
+        known = known_rest;
+    }
+    mismatches <= allowed
 }
 
 /// Returns how many decimals are as expected, unless so few could be chance. A missing digit spoils all those

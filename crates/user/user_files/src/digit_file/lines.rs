@@ -2,6 +2,8 @@
 //!
 //! A row of markup is a line too. It has the number of the file's line in which it stands.
 
+use std::{cell::Cell, ops::Range};
+
 use super::{
     DigitFileError,
     characters::{CHARACTER_BYTES_MAX, count_characters, unindented},
@@ -28,8 +30,8 @@ pub(super) struct DigitLine<'a> {
     pub(super) bytes: usize,
     /// The number that messages name. Starts at 1.
     pub(super) number: u64,
-    /// Counts the lines, including rows of markup that share a number.
-    pub(super) index: u64,
+    /// The number of bytes of the text before the line.
+    pub(super) offset: u64,
     /// The number of characters in earlier rows with this number.
     pub(super) characters_of_rows: u64,
     /// The number of characters in earlier pieces of the line.
@@ -40,25 +42,10 @@ pub(super) struct DigitLine<'a> {
     pub(super) is_cut: bool,
 }
 
-impl<'a> DigitLine<'a> {
-    /// A line whose position does not matter.
-    pub(super) const fn alone(text: &'a [u8]) -> Self {
-        Self {
-            text,
-            onward: text,
-            bytes: text.len(),
-            number: 1,
-            index: 0,
-            characters_of_rows: 0,
-            characters_before: 0,
-            continues: false,
-            is_cut: false,
-        }
-    }
-
-    fn position(&self) -> LinePosition {
-        let Self { number, index, characters_of_rows, characters_before, .. } = *self;
-        LinePosition { number, index, characters_of_rows, characters_before }
+impl DigitLine<'_> {
+    /// The offset behind the line's ending.
+    pub(super) const fn end(&self) -> u64 {
+        self.offset + self.bytes as u64
     }
 
     /// Whether the line is blank or a comment.
@@ -80,10 +67,9 @@ impl<'a> DigitLine<'a> {
 }
 
 /// Where a line, or the rest of one, begins. The fields are those of [`DigitLine`].
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct LinePosition {
     pub(super) number: u64,
-    pub(super) index: u64,
     characters_of_rows: u64,
     characters_before: u64,
 }
@@ -101,12 +87,22 @@ pub(super) struct TextCursor<'a> {
     position: LinePosition,
     /// The number of bytes before the position.
     pub(super) offset: u64,
+    /// How often the look-ahead has grown.
+    pub(super) refills: u64,
+    /// No line ends between the position and this offset.
+    unbroken_until: Cell<u64>,
 }
 
 impl<'a> TextCursor<'a> {
     pub(super) fn new(source: DigitSource<'a>) -> Self {
-        let position = LinePosition { number: 1, index: 0, characters_of_rows: 0, characters_before: 0 };
-        Self { source: source.without_markup(), position, offset: 0 }
+        let position = LinePosition { number: 1, characters_of_rows: 0, characters_before: 0 };
+        Self {
+            source: source.without_markup(),
+            position,
+            offset: 0,
+            refills: 0,
+            unbroken_until: Cell::new(0),
+        }
     }
 
     /// Reads on if little is left to see. `digits` is the number of digits that the text has yielded.
@@ -121,6 +117,7 @@ impl<'a> TextCursor<'a> {
         }
         if self.rest().len() < AHEAD_BYTES_MIN && !self.source.has_ended() {
             self.source.refill()?;
+            self.refills += 1;
         }
         Ok(())
     }
@@ -135,47 +132,68 @@ impl<'a> TextCursor<'a> {
 
     /// The number of the line that is `bytes` ahead.
     pub(super) fn line_number_at(&self, bytes: usize) -> u64 {
-        let mut text = &self.rest()[..bytes];
-        let mut position = self.position;
-        while let Some(LineLength { bytes, .. }) = self.line_length(text) {
-            position = self.position_after(position, &text[..bytes]);
+        self.position.number + self.count_line_ends(0..bytes)
+    }
+
+    /// Counts the line ends among some bytes ahead, without those of rows of markup.
+    pub(super) fn count_line_ends(&self, bytes: Range<usize>) -> u64 {
+        let mut text = &self.rest()[bytes];
+        if self.source.eraser.is_none() && memchr::memchr(b'\r', text).is_none() {
+            return memchr::memchr_iter(b'\n', text).count() as u64;
+        }
+        let mut count = 0;
+        while let Some(LineLength { bytes, .. }) = self.line_length(text, 0) {
+            count += u64::from(!self.ends_in_row_end(&text[..bytes]));
             text = &text[bytes..];
         }
-        position.number
+        count
+    }
+
+    /// The distance to an offset that the cursor sees.
+    pub(super) fn bytes_to(&self, offset: u64) -> usize {
+        usize::try_from(offset - self.offset).unwrap_or(usize::MAX)
+    }
+
+    /// All that the cursor sees before the next CR or LF.
+    pub(super) fn unbroken(&self) -> &[u8] {
+        let rest = self.rest();
+        let known = self.bytes_to(self.unbroken_until.get().max(self.offset));
+        let bytes = memchr::memchr2(b'\n', b'\r', &rest[known..]).map_or(rest.len(), |more| known + more);
+        self.unbroken_until.set(self.offset + bytes as u64);
+        &rest[..bytes]
     }
 
     /// The rest of the current line, or `None` at the end of the text.
     pub(super) fn line(&self) -> Option<DigitLine<'_>> {
-        self.line_in(self.rest(), self.position)
+        self.line_in(self.offset, self.unbroken().len(), self.position)
+    }
+
+    /// The line that begins at an offset, if the cursor sees it. Only the current line has its number.
+    pub(super) fn line_at(&self, offset: u64) -> Option<DigitLine<'_>> {
+        if offset == self.offset { self.line() } else { self.line_in(offset, 0, LinePosition::default()) }
     }
 
     /// Iterates over the lines that the cursor sees, without moving it.
     pub(super) fn lines(&self) -> impl Iterator<Item = DigitLine<'_>> {
-        std::iter::successors(self.line(), |line| {
-            let (whole, onward) = line.onward.split_at(line.bytes);
-            if line.continues {
-                None
-            } else {
-                self.line_in(onward, self.position_after(line.position(), whole))
-            }
-        })
+        let mut offset = self.offset;
+        std::iter::from_fn(move || self.line_at(offset).inspect(|line| offset = line.end()))
     }
 
     fn ends_in_row_end(&self, line: &[u8]) -> bool {
         self.source.eraser.is_some() && line.ends_with(ROW_END)
     }
 
-    /// Measures the first line, unless the text ends before it does.
-    fn line_length(&self, text: &[u8]) -> Option<LineLength> {
-        let end = memchr::memchr2(b'\n', b'\r', text)?;
-        let bytes = end + if text[end..].starts_with(b"\r\n") { 2 } else { 1 };
+    /// Measures the first line, unless the text ends before it does. It is known to have `bytes_min` bytes.
+    fn line_length(&self, text: &[u8], bytes_min: usize) -> Option<LineLength> {
+        let end = bytes_min + memchr::memchr2(b'\n', b'\r', &text[bytes_min..])?;
+        let bytes = end + if matches!(text[end..], [b'\r', b'\n', ..]) { 2 } else { 1 };
         let end = if self.ends_in_row_end(&text[..bytes]) { bytes - ROW_END.len() } else { end };
         Some(LineLength { end, bytes })
     }
 
     /// Returns the position of the next line. `line` reaches from `start` through its ending.
     fn position_after(&self, start: LinePosition, line: &[u8]) -> LinePosition {
-        let next = LinePosition { index: start.index + 1, characters_before: 0, ..start };
+        let next = LinePosition { characters_before: 0, ..start };
         if self.ends_in_row_end(line) {
             let characters = start.characters_before + count_characters(line);
             LinePosition { characters_of_rows: start.characters_of_rows + characters, ..next }
@@ -184,9 +202,11 @@ impl<'a> TextCursor<'a> {
         }
     }
 
-    fn line_in<'t>(&self, onward: &'t [u8], position: LinePosition) -> Option<DigitLine<'t>> {
+    /// The bytes behind a piece are too few for another piece, so no line follows one that continues.
+    fn line_in(&self, offset: u64, bytes_min: usize, position: LinePosition) -> Option<DigitLine<'_>> {
+        let onward = &self.rest()[self.bytes_to(offset)..];
         let has_ended = self.source.has_ended();
-        let (end, bytes, continues) = match self.line_length(onward) {
+        let (end, bytes, continues) = match self.line_length(onward, bytes_min) {
             // A CR at the end of the look-ahead may be half of a CRLF.
             Some(LineLength { end, bytes }) if bytes < onward.len() || has_ended => (end, bytes, false),
             _ if onward.is_empty() => return None,
@@ -205,14 +225,14 @@ impl<'a> TextCursor<'a> {
             }
         };
         let is_cut = self.source.is_cut_short() && end == bytes;
-        let LinePosition { number, index, characters_of_rows, characters_before } = position;
+        let LinePosition { number, characters_of_rows, characters_before } = position;
         let text = &onward[..end];
         Some(DigitLine {
             text,
             onward,
             bytes,
             number,
-            index,
+            offset,
             characters_of_rows,
             characters_before,
             continues,
@@ -241,7 +261,7 @@ impl<'a> TextCursor<'a> {
     pub(super) fn pass(&mut self, mut bytes: usize, mut visit: impl FnMut(LinePosition, &[u8])) {
         while bytes > 0 {
             let text = &self.rest()[..bytes];
-            let line = self.line_length(text).unwrap_or(LineLength { end: bytes, bytes });
+            let line = self.line_length(text, 0).unwrap_or(LineLength { end: bytes, bytes });
             visit(self.position, &text[..line.end]);
             self.skip_line(line.bytes);
             bytes -= line.bytes;

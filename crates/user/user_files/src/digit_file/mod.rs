@@ -15,16 +15,21 @@
 //! | markup | `markup.rs` | tags are blanks, and a row is a line |
 //! | opening | `opening.rs` | where a number begins within any text |
 //! | first digits | `first_digits.rs` | where it begins behind other numbers |
-//! | start, numbering | `start.rs`, `layout.rs` | where digits without an opening begin, and whether lines have counts |
+//! | start, numbering | `start.rs`, `layout.rs`, `counting.rs` | where digits without an opening begin, and whether lines have counts |
 //! | likeness | `likeness.rs` | which constant, base and scale the first digits show |
 //! | run | `run.rs`, `step/` | which groups of digits continue a number, and which stand apart |
 //! | closing | `closing.rs` | what may follow it: an exponent, a precision, a delimiter |
-//! | row | `table.rs` | what a spot check is |
+//! | row | `table/` | what a spot check is |
 //! | selection | `selection.rs` | which numbers are compared with which constant |
+//!
+//! The rules look far ahead of each number. `cache/` keeps their findings for the next numbers.
 
 mod bounds;
+mod cache;
 mod characters;
 mod closing;
+mod content;
+mod counting;
 mod emphasis;
 mod error;
 mod first_digits;
@@ -42,6 +47,7 @@ mod numbers;
 mod opening;
 mod pattern;
 mod run;
+mod sample;
 mod selection;
 mod skips;
 mod source;

@@ -94,6 +94,14 @@ impl<'a, 's> NumberSink<'a, 's> {
         self.passed + self.chunk.len() as u64
     }
 
+    /// How the digits of the current number so far relate to the claimed constant.
+    pub(super) fn kinship(&self) -> Kinship {
+        let mut form = NumberForm { radix: self.radix(), ..NumberForm::default() };
+        self.lead
+            .clone()
+            .map_or(self.kinship, |lead| self.likeness.align(lead, &mut self.chunk.clone(), &mut form))
+    }
+
     /// The digits of all numbers so far.
     pub(super) fn total(&self) -> u64 {
         self.found_digits + self.count()

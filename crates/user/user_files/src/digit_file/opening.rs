@@ -8,8 +8,8 @@ use job::{claims::Radix, digits::Constant};
 use super::{
     characters::{
         COMMENT_MARKS, DIGITS_PER_LETTER_MAX, GROUP_DIGITS_MIN, LONG_RUN_DIGITS, THOUSANDS_DIGITS,
-        cell_bytes, count_digits, groups, has_word, leading_digits, looks_like_digits, take_digits_in,
-        trim_end, trim_start, unindented, words,
+        cell_bytes, count_digits, groups, has_word, leading_digits, looks_like_digits, trim_end, trim_start,
+        unindented, words,
     },
     first_digits,
     gap::TextGap,
@@ -17,6 +17,7 @@ use super::{
     joint::joint,
     likeness::{Likeness, NumberLead, Recognition, SAMPLE_DIGITS, constant_of_spot},
     lines::{DigitLine, TextCursor},
+    sample::DigitSample,
 };
 
 /// A shorter number opens only if it is alone on its line.
@@ -26,7 +27,9 @@ const INTEGER_DIGITS_MAX: usize = 17;
 /// How much text after a point is examined.
 const SAMPLE_BYTES: usize = 1024;
 /// How much text before a number is examined.
-const LABEL_BYTES: usize = 200;
+pub(super) const LABEL_BYTES: usize = 200;
+/// No text beyond this distance decides whether a number opens: a sample may start at the end of another sample.
+pub(super) const REACH_BYTES: usize = SAMPLE_BYTES + 2 * first_digits::SAMPLE_BYTES;
 /// The longest integer part of a number that opens without being recognised.
 const UNKNOWN_INTEGER_DIGITS_MAX: usize = 8;
 /// Fewer digits show no radix.
@@ -36,6 +39,7 @@ const EACH_BIT_MIN: usize = 12;
 /// Digits that are not recognised are hexadecimal only if they have this many letters.
 const HEXADECIMAL_LETTERS_MIN: usize = 4;
 
+#[derive(Clone)]
 pub(super) struct NumberOpening {
     /// The byte of the line at which the number begins.
     pub(super) begins: usize,
@@ -99,28 +103,30 @@ pub(super) fn at_start(text: &[u8], likeness: &Likeness, bare: BareDigits) -> Op
     OpeningSearch { text, label: b"", begins: 0, likeness }.opening(bare)
 }
 
-/// Finds the claimed constant without a point where numbers precede it, such as the time in a log.
-pub(super) fn behind_numbers<'t>(
-    lines: impl Iterator<Item = DigitLine<'t>>,
-    likeness: &Likeness,
-) -> Option<(DigitLine<'t>, NumberOpening)> {
+/// What ends a header of short numbers.
+#[derive(Clone)]
+pub(super) enum HeaderEnd {
+    Constant(NumberOpening),
+    OtherDigits,
+}
+
+/// Finds the claimed constant without a point where numbers precede it, such as the time in a log. Returns `None` if the
+/// search goes on in the next line.
+pub(super) fn behind_numbers(line: &DigitLine<'_>, likeness: &Likeness) -> Option<HeaderEnd> {
     // A line of other digits is no header.
     const OTHER_DIGITS_MAX: usize = 24;
-    for line in lines {
-        if let Some((start, recognised)) =
-            first_digits::find(line.onward, line.text.len(), Radix::Decimal, likeness)
-        {
-            let search =
-                OpeningSearch { text: line.onward, label: &line.text[..start], begins: start, likeness };
-            return (!search.is_place())
-                .then(|| (line, NumberOpening::known(start, start, NumberLead::Bare, recognised)));
-        }
-        let sample = &line.text[..line.text.len().min(SAMPLE_BYTES)];
-        if count_digits(sample) > OTHER_DIGITS_MAX && looks_like_digits(sample) {
-            break;
-        }
+    let sample = &line.text[..line.text.len().min(SAMPLE_BYTES)];
+    if !sample.iter().any(u8::is_ascii_digit) {
+        return None;
     }
-    None
+    if let Some((start, recognised)) =
+        first_digits::find(line.onward, line.text.len(), Radix::Decimal, likeness)
+    {
+        let search = OpeningSearch { text: line.onward, label: &line.text[..start], begins: start, likeness };
+        let opening = NumberOpening::known(start, start, NumberLead::Bare, recognised);
+        return Some(if search.is_place() { HeaderEnd::OtherDigits } else { HeaderEnd::Constant(opening) });
+    }
+    (count_digits(sample) > OTHER_DIGITS_MAX && looks_like_digits(sample)).then_some(HeaderEnd::OtherDigits)
 }
 
 /// Names the constant of the first among the longest numbers in the look-ahead. A list of expressions has none.
@@ -232,9 +238,12 @@ impl OpeningSearch<'_> {
     fn with_distant_digits(&self) -> Option<NumberOpening> {
         let rest = &self.text[self.begins..];
         let (integer, rest) = rest.split_at(leading_digits(&rest[..rest.len().min(INTEGER_DIGITS_MAX)]));
-        let after = [&b"."[..], b"{.}", b"{,}"].into_iter().find_map(|point| rest.strip_prefix(point))?;
+        let ([b'.', after @ ..] | [b'{', b'.' | b',', b'}', after @ ..]) = rest else { return None };
+        if integer.is_empty() || !self.likeness.may_recognise_integer(integer) {
+            return None;
+        }
         let first = DigitGroup::all(&after[..after.len().min(SAMPLE_BYTES)], Radix::Decimal).next()?;
-        if integer.is_empty() || first.gap_before().first_line().has_letters() {
+        if first.gap_before().first_line().has_letters() {
             return None;
         }
         let start = match first_digits::find(
@@ -331,13 +340,16 @@ impl OpeningSearch<'_> {
     }
 
     fn without_point(&self, bare: BareDigits) -> Option<NumberOpening> {
-        let follows_digits = trim_end(self.label, b"").last().is_some_and(u8::is_ascii_digit);
-        if bare == BareDigits::None || follows_digits || self.text[self.begins] == b'.' {
+        let follows_digits = || trim_end(self.label, b"").last().is_some_and(u8::is_ascii_digit);
+        if bare == BareDigits::None || follows_digits() || self.text[self.begins] == b'.' {
             return None;
         }
         let at = self.first_digit();
         let samples = DigitSamples::of(&self.text[at..]);
         let digits = samples.decimal.len();
+        if digits.max(samples.in_radix(Radix::Hexadecimal).len()) < RADIX_DIGITS_MIN {
+            return None;
+        }
         let is_wrapped =
             matches!(self.label.last(), Some(b'"' | b'\'' | b'[' | b'{' | b'(')) && digits >= LONG_RUN_DIGITS;
         let is_distinct = bare == BareDigits::All || is_wrapped || words(self.label).next().is_some();
@@ -351,7 +363,7 @@ impl OpeningSearch<'_> {
             digits: samples.in_radix(radix).len(),
         };
         if !is_distinct
-            && samples.hexadecimal.len() == digits
+            && samples.in_radix(Radix::Hexadecimal).len() == digits
             && samples.apparent_radix(b"") == Radix::Decimal
         {
             let doubled = self.likeness.recognise_doubled(&samples.decimal)?;
@@ -370,9 +382,10 @@ impl OpeningSearch<'_> {
 
 /// The first digits of a text, gathered across line ends and the joints of literals.
 struct DigitSamples {
-    decimal: Vec<u8>,
-    hexadecimal: Vec<u8>,
-    /// Whether no word or number follows the decimals in their last line.
+    decimal: DigitSample,
+    /// `None` if no letter follows the decimals.
+    hexadecimal: Option<DigitSample>,
+    /// Whether no word or number follows the decimals in their last line. Meaningless if the sample is full.
     ends_line: bool,
     /// Whether the first group has several digits.
     is_grouped: bool,
@@ -382,37 +395,43 @@ impl DigitSamples {
     fn of(text: &[u8]) -> Self {
         let text = &text[..text.len().min(SAMPLE_BYTES)];
         let (decimal, rest) = match cell_bytes(text) {
-            Some(bytes) => (text[..bytes.min(SAMPLE_DIGITS)].to_vec(), &text[bytes..]),
+            Some(bytes) => (DigitSample::of(&text[..bytes]), &text[bytes..]),
             None => Self::gather(text, Radix::Decimal),
         };
         let may_be_hexadecimal =
             decimal.len() < SAMPLE_DIGITS && rest.first().is_some_and(u8::is_ascii_alphabetic);
-        let hexadecimal =
-            if may_be_hexadecimal { Self::gather(text, Radix::Hexadecimal).0 } else { decimal.clone() };
+        let hexadecimal = may_be_hexadecimal.then(|| Self::gather(text, Radix::Hexadecimal).0);
         let mut line = rest.iter().take_while(|byte| !matches!(byte, b'\r' | b'\n'));
         let is_grouped = leading_digits(unindented(text.trim_ascii_start())) != 1;
         Self { decimal, hexadecimal, ends_line: !line.any(u8::is_ascii_alphanumeric), is_grouped }
     }
 
     /// Returns the digits, and the text after the last one.
-    fn gather(mut text: &[u8], radix: Radix) -> (Vec<u8>, &[u8]) {
-        let mut digits = Vec::new();
+    fn gather(mut text: &[u8], radix: Radix) -> (DigitSample, &[u8]) {
+        let mut digits = DigitSample::of(b"");
         let mut after_digits = text;
-        while digits.len() < SAMPLE_DIGITS {
-            let before = digits.len();
-            let rest = take_digits_in(radix, text, &mut digits);
+        while digits.count < SAMPLE_DIGITS {
+            let before = digits.count;
+            let rest = digits.take(text, radix);
             if matches!(rest, [b'.', b'0'..=b'9', ..]) {
                 // The last group is the integer part of another number.
                 let taken = &text[..text.len() - rest.len()];
                 let group = taken.iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
-                digits.truncate(digits.len() - group);
-                after_digits = if digits.len() > before { rest } else { after_digits };
+                digits.count -= group;
+                after_digits = if digits.count > before { rest } else { after_digits };
                 break;
             }
-            if digits.len() > before || digits.is_empty() {
+            if digits.count > before || digits.count == 0 {
                 after_digits = rest;
             }
             text = match rest {
+                _ if digits.count >= SAMPLE_DIGITS => break,
+                [b'\r', b'\n', below @ ..] | [b'\r' | b'\n', below @ ..]
+                    if matches!(below, [b'0'..=b'9' | b'a'..=b'f', ..]) =>
+                {
+                    text = below;
+                    continue;
+                }
                 [b'"' | b'\'', ..] => match joint(rest, radix, SENTENCE_DECIMALS_MIN as u64) {
                     Some(bytes) => &rest[bytes..],
                     None => break,
@@ -421,15 +440,20 @@ impl DigitSamples {
                 _ => break,
             };
             if matches!(rest, [b'\r' | b'\n', ..]) {
+                // Several blank lines have the effect of one.
+                while let [b'\r' | b'\n', below @ ..] = text
+                    && matches!(below, [b'\r' | b'\n', ..])
+                {
+                    text = below;
+                }
                 text = trim_start(text, COMMENT_MARKS);
             }
         }
-        digits.truncate(SAMPLE_DIGITS);
         (digits, after_digits)
     }
 
     fn in_radix(&self, radix: Radix) -> &[u8] {
-        if radix == Radix::Hexadecimal { &self.hexadecimal } else { &self.decimal }
+        self.hexadecimal.as_ref().filter(|_| radix == Radix::Hexadecimal).unwrap_or(&self.decimal)
     }
 
     fn may_be(&self, radix: Radix, integer: Option<&[u8]>) -> bool {
@@ -437,24 +461,27 @@ impl DigitSamples {
         self.in_radix(radix).len() >= RADIX_DIGITS_MIN
             && match radix {
                 Radix::Decimal => true,
-                Radix::Hexadecimal => self.hexadecimal.len() > self.decimal.len(),
+                Radix::Hexadecimal => self.in_radix(Radix::Hexadecimal).len() > self.decimal.len(),
                 // One other digit is a slip.
-                Radix::Binary => {
-                    integer.is_none_or(are_bits)
-                        && self.decimal.iter().filter(|digit| **digit > b'1').count() <= 1
-                }
+                Radix::Binary => integer.is_none_or(are_bits) && self.decimal.has_bits_but_one(),
             }
     }
 
     /// The radix that the digits show if they are not recognised.
     fn apparent_radix(&self, integer: &[u8]) -> Radix {
         let count = |digit: u8| memchr::memchr_iter(digit, &self.decimal).count();
-        let letters = self.hexadecimal.iter().filter(|digit| digit.is_ascii_alphabetic()).count();
+        let letters = self
+            .hexadecimal
+            .as_deref()
+            .unwrap_or_default()
+            .iter()
+            .filter(|digit| digit.is_ascii_alphabetic())
+            .count();
         if self.may_be(Radix::Binary, Some(integer)) && count(b'0').min(count(b'1')) >= EACH_BIT_MIN {
             Radix::Binary
         } else if self.decimal.len() < LONG_RUN_DIGITS
             && letters >= HEXADECIMAL_LETTERS_MIN
-            && DIGITS_PER_LETTER_MAX * letters >= self.hexadecimal.len()
+            && DIGITS_PER_LETTER_MAX * letters >= self.in_radix(Radix::Hexadecimal).len()
         {
             Radix::Hexadecimal
         } else {

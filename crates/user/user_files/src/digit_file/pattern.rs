@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    characters::{THOUSANDS_DIGITS, count_digits},
+    characters::THOUSANDS_DIGITS,
     gap::{GapShape, TextGap},
     groups::DigitGroup,
     numbering::LineNumbering,
@@ -27,7 +27,7 @@ struct LineMargin {
 impl LineMargin {
     fn of(text: TextGap<'_>) -> Self {
         let text = text.without_emphasis();
-        let has_numbers = count_digits(text.0) > 0;
+        let has_numbers = text.0.iter().any(u8::is_ascii_digit);
         let indentation = if has_numbers { 0 } else { text.0.len() - text.0.trim_ascii_start().len() };
         Self { shape: text.shape(), indentation, has_numbers }
     }
@@ -35,11 +35,8 @@ impl LineMargin {
 
 /// Whether the first groups of a number have no layout: only blanks and commas separate them, no width has most of the
 /// digits, and the widths do not recur as those of columns do.
-pub(super) fn is_picture<'t>(groups: impl Iterator<Item = DigitGroup<'t>>) -> bool {
+pub(super) fn is_picture(widths: &[usize]) -> bool {
     const GROUPS_MIN: usize = 12;
-    const GROUPS_MAX: usize = 256;
-    let plain = groups.take(GROUPS_MAX).take_while(|group| group.gap_before().is_plain());
-    let widths: Vec<usize> = plain.map(DigitGroup::width).collect();
     let digits: usize = widths.iter().sum();
     let prevails = |width: &usize| 5 * widths.iter().filter(|it| *it == width).sum::<usize>() > 3 * digits;
     // One long value may have many short ones beside it.
@@ -50,8 +47,8 @@ pub(super) fn is_picture<'t>(groups: impl Iterator<Item = DigitGroup<'t>>) -> bo
     };
     widths.len() >= GROUPS_MIN
         && !is_value
-        && !widths.iter().any(prevails)
         && !(1..=widths.len() / 3).any(recurs)
+        && !widths.iter().collect::<BTreeSet<_>>().into_iter().any(prevails)
 }
 
 #[derive(Default)]
@@ -95,16 +92,26 @@ impl RunPattern {
     }
 
     pub(super) fn separates(&self, gap: TextGap<'_>) -> bool {
-        self.separators.contains(&gap.shape())
+        self.is_separator(gap.shape())
     }
 
-    pub(super) fn sets_apart(&self, gap: TextGap<'_>) -> bool {
-        self.asides.contains(&gap.shape())
+    pub(super) fn is_separator(&self, shape: GapShape) -> bool {
+        self.separators.contains(&shape)
+    }
+
+    pub(super) fn leads_aside(&self, shape: GapShape) -> bool {
+        self.asides.contains(&shape)
     }
 
     /// Whether a gap ends with the margin of the current line.
     pub(super) fn aligns(&self, gap: TextGap<'_>) -> bool {
-        gap.ends_line() && LineMargin::of(gap.last_line()) == self.margin
+        let margin = gap.last_line();
+        margin.0.len() < gap.0.len() && LineMargin::of(margin) == self.margin
+    }
+
+    /// Whether a separator is known, or the lines have numbers beside their digits.
+    pub(super) fn has_layout(&self) -> bool {
+        !self.separators.is_empty() || self.numbering.is_some() || self.margin.has_numbers
     }
 
     pub(super) const fn has_numbers_in_margin(&self) -> bool {
@@ -134,11 +141,13 @@ impl RunPattern {
 
     /// Returns where the margin of a line ends, if it has numbers like the current one. `first` is the line's first group.
     pub(super) fn margin_end(&self, first: DigitGroup<'_>) -> Option<usize> {
-        let is_clear = self.is_margin_repeated
-            || first.width() != self.width
-            || !first.gap().last_line().is_plain()
-            || first.next_in_line().is_some_and(|next| !self.separates(next.gap_before()));
-        if !self.margin.has_numbers || !is_clear {
+        let is_clear = || {
+            self.is_margin_repeated
+                || first.width() != self.width
+                || !first.gap().last_line().is_plain()
+                || first.next_in_line().is_some_and(|next| !self.separates(next.gap_before()))
+        };
+        if !self.margin.has_numbers || !is_clear() {
             return None;
         }
         let groups = first.onward_in_line().take(MARGIN_GROUPS_MAX);

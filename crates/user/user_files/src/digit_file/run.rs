@@ -6,6 +6,7 @@ use job::claims::{LayoutDoubts, PassedGroup, Radix, SkipReason};
 use super::{
     DigitFileError,
     bounds::{NumberAhead, NumberEnd},
+    cache::{groups::GroupCache, line_rest::LineRestCache, widths::WidthCache},
     characters::{GROUP_DIGITS_MIN, count_digits, trim_start},
     closing::NumberSuffix,
     gap::{LINE_BREAKS, TextGap},
@@ -13,8 +14,9 @@ use super::{
     lines::TextCursor,
     numbers::NumberSink,
     pattern::{self, RunPattern},
+    selection::SelectionForecast,
     skips::SkipLog,
-    step::{self, GAP_BYTES_MAX, NextGroup, RunStep, StepSearch},
+    step::{GAP_BYTES_MAX, NextGroup, RunStep, StepSearch},
 };
 
 /// How much text is read at once. The cursor sees several times as much.
@@ -22,22 +24,40 @@ const STEP_BYTES: usize = 1 << 18;
 /// This many digits with only separators between them show that they are a number.
 const SHOWN_DIGITS: u64 = 20;
 
+/// Findings that a run leaves for the next runs.
+#[derive(Default)]
+pub(super) struct RunCaches {
+    groups: GroupCache,
+    line_rest: LineRestCache,
+    widths: WidthCache,
+    forecast: SelectionForecast,
+}
+
 /// Reads the number at the cursor, and leaves the cursor behind its digits.
 pub(super) fn read(
     number: &NumberAhead,
     cursor: &mut TextCursor<'_>,
     sink: &mut NumberSink<'_, '_>,
     skips: &mut SkipLog,
+    caches: &mut RunCaches,
 ) -> Result<NumberEnd, DigitFileError> {
     let mut pattern = RunPattern::new(TextGap(&cursor.rest()[..number.begins]), number.numbering);
     cursor.skip(number.at);
     let sample = &cursor.rest()[..cursor.rest().len().min(GAP_BYTES_MAX)];
     pattern.is_picture = number.numbering.is_none()
         && !pattern.has_numbers_in_margin()
-        && pattern::is_picture(DigitGroup::all(sample, sink.radix()));
+        && pattern::is_picture(caches.widths.plain_widths(sample, cursor.offset, sink.radix()));
     let is_unknown = !number.is_convincing;
-    let mut run = DigitRun { cursor, sink, skips, pattern, is_unknown };
-    run.pattern.number_offset = run.search().first_number_offset();
+    let mut run = DigitRun {
+        cursor,
+        sink,
+        skips,
+        cache: &caches.groups,
+        forecast: &mut caches.forecast,
+        pattern,
+        is_unknown,
+    };
+    run.pattern.number_offset = run.search().first_number_offset(&mut caches.line_rest);
     run.read_group(false)?;
     while !run.sink.has_enough() {
         run.cursor.look_ahead(run.sink.total())?;
@@ -59,6 +79,8 @@ struct DigitRun<'r, 'i, 'a, 's> {
     cursor: &'r mut TextCursor<'i>,
     sink: &'r mut NumberSink<'a, 's>,
     skips: &'r mut SkipLog,
+    cache: &'r GroupCache,
+    forecast: &'r mut SelectionForecast,
     pattern: RunPattern,
     /// Whether neither a point nor the first digits show that this is a number.
     is_unknown: bool,
@@ -66,7 +88,7 @@ struct DigitRun<'r, 'i, 'a, 's> {
 
 impl DigitRun<'_, '_, '_, '_> {
     fn search(&self) -> StepSearch<'_> {
-        StepSearch::new(self.cursor, self.sink, &self.pattern)
+        StepSearch::new(self.cursor, self.sink, &self.pattern, self.cache)
     }
 
     /// Finds a sign among digits that could be anything, such as a table in an unknown form.
@@ -214,7 +236,9 @@ impl DigitRun<'_, '_, '_, '_> {
 
     /// Moves on to the text after the number. A suffix may stand in the next line.
     fn end(&mut self, must_close: bool) -> NumberEnd {
-        self.sink.note_passed(self.passed_groups());
+        if !self.forecast.rules_out_current(self.sink) {
+            self.sink.note_passed(self.passed_groups());
+        }
         let text = self.cursor.rest();
         let below = trim_start(text, LINE_BREAKS);
         let has_suffix = matches!(below, [b'`' | b'+', ..]) && NumberSuffix::starts(below, self.sink.radix());
@@ -236,16 +260,19 @@ impl DigitRun<'_, '_, '_, '_> {
             *index < NEAREST || group.width() >= GROUP_DIGITS_MIN.min(self.pattern.width)
         };
         let before_number = |group: &DigitGroup<'_>| {
-            step::opening_at(text, *group, self.sink.likeness).is_none_or(|opening| !opening.is_known)
+            self.cache
+                .opening_at(self.cursor, *group, self.sink.likeness)
+                .is_none_or(|opening| !opening.is_known)
         };
         let groups = DigitGroup::all(text, radix).take_while(before_number).enumerate().filter(is_listed);
+        let mut line = self.cursor.line_number();
+        let mut counted_bytes = 0;
         let passed = groups.take(LayoutDoubts::PASSED_MAX).map(|(_, group)| {
             let digits = &group.digits()[..group.width().min(PassedGroup::digits_max(radix))];
-            PassedGroup {
-                digits: String::from_utf8_lossy(digits).to_ascii_lowercase(),
-                line: self.cursor.line_number_at(group.start),
-            }
+            line += self.cursor.count_line_ends(counted_bytes..group.start);
+            counted_bytes = group.end;
+            PassedGroup { digits: String::from_utf8_lossy(digits).to_ascii_lowercase(), line }
         });
-        passed.filter(|group| radix.are_digits(group.digits.as_bytes())).collect()
+        passed.filter(|group| radix != Radix::Binary || radix.are_digits(group.digits.as_bytes())).collect()
     }
 }

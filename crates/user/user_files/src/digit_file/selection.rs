@@ -10,7 +10,7 @@ use wire::limits::CLAIM_NUMBERS_MAX;
 
 use super::{
     DigitFileError,
-    likeness::{Kinship, SAMPLE_DIGITS},
+    likeness::{Kinship, Likeness, SAMPLE_DIGITS},
     numbers::{FoundNumber, NumberSink},
     skips::SkipLog,
 };
@@ -26,6 +26,53 @@ pub struct DigitFile {
     /// In ascending order.
     pub spots: Vec<SpotCheck>,
     pub account: FileAccount,
+}
+
+/// Predicts from the numbers so far that [`select`] will pass over the current one or refuse the file. That number
+/// then needs no doubts.
+#[derive(Default)]
+pub(super) struct SelectionForecast {
+    /// How many numbers the other fields take into account.
+    seen: usize,
+    /// How many of them are selected whatever follows.
+    selected: usize,
+    longest: u64,
+    /// How many are selected if all numbers have the claimed integer part.
+    comparable: usize,
+    /// How many of those are the longest.
+    ties: usize,
+    has_other_integer_part: bool,
+}
+
+impl SelectionForecast {
+    /// All digits of the current number must be in the sink.
+    pub(super) fn rules_out_current(&mut self, sink: &NumberSink<'_, '_>) -> bool {
+        for number in &sink.found[self.seen..] {
+            let is_known = matches!(number.kinship, Kinship::Claimed | Kinship::Other(_));
+            self.selected += usize::from(is_known && number.error.is_none());
+            if number.kinship != Kinship::Rescaled {
+                if number.digits > self.longest {
+                    self.longest = number.digits;
+                    self.ties = 0;
+                }
+                self.comparable += usize::from(number.error.is_none());
+                self.ties += usize::from(number.error.is_none() && number.digits == self.longest);
+            }
+            self.has_other_integer_part |= !has_integer_part(number, sink.likeness);
+        }
+        self.seen = sink.found.len();
+        let may_be_attempt = !self.has_other_integer_part && self.comparable <= CLAIM_NUMBERS_MAX;
+        let may_be_longest =
+            sink.count() > self.longest || sink.count() == self.longest && self.ties <= CLAIM_NUMBERS_MAX;
+        sink.count() == 0
+            || self.selected > CLAIM_NUMBERS_MAX
+            || !may_be_attempt && !may_be_longest && sink.kinship() == Kinship::Unknown
+    }
+}
+
+fn has_integer_part(number: &FoundNumber, likeness: &Likeness) -> bool {
+    let integer = number.form.integer_part.as_ref();
+    integer.is_some_and(|integer| integer != "0" && likeness.has_integer_part(integer.as_bytes()))
 }
 
 /// Compares every number with the claimed constant.
@@ -48,14 +95,7 @@ pub(super) fn select(
     }
     let comparable = found.iter().filter(|number| number.kinship != Kinship::Rescaled);
     let longest = comparable.map(|number| number.digits).max();
-    let has_integer_part = |number: &FoundNumber| {
-        number
-            .form
-            .integer_part
-            .as_ref()
-            .is_some_and(|integer| integer != "0" && likeness.has_integer_part(integer.as_bytes()))
-    };
-    let are_all_attempts = found.iter().all(has_integer_part);
+    let are_all_attempts = found.iter().all(|number| has_integer_part(number, likeness));
     let mut numbers = Vec::new();
     for FoundNumber { form, kinship, digits, error, .. } in found {
         let is_longest = Some(digits) == longest;

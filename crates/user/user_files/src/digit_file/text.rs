@@ -1,56 +1,53 @@
 //! Reads a text from number to number, and accounts for every line between them.
-//!
-//! A *section* reaches up to the line of the next opening. It may hold a run of decimals without an opening, or a
-//! table. In a text that has nothing else, any digits are one of the two. In others they must be convincing.
 
-use job::claims::{DigitsEnd, LineSpan, Radix, SkipReason, SpotCheck};
+use job::claims::{DigitsEnd, LineSpan, SkipReason, SpotCheck};
 use wire::limits::{CLAIM_NUMBERS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX};
 
 use super::{
     DigitFileError,
     bounds::{NumberAhead, NumberEnd},
-    characters::{as_decimals, count_digits, take_digits, trim_start},
+    cache::search::LineSearch,
+    characters::take_digits,
     closing::{NumberSuffix, NumberTail},
-    first_digits,
-    gap::TextGap,
+    content::{ContentFinder, TAIL_BYTES_MAX, TextContent},
     history::extent::NumberExtent,
-    layout::{self, TextLayout},
-    likeness::{Kinship, Likeness, NumberLead},
+    likeness::Kinship,
     lines::{DigitLine, TextCursor},
-    numbering::LineNumbering,
     numbers::{FoundNumber, NumberSink},
-    opening::{self, BareDigits, NumberOpening},
-    run,
+    opening::{self, BareDigits},
+    run::{self, RunCaches},
     selection::{self, DigitFile},
     skips::SkipLog,
     source::DigitSource,
-    start::DigitStart,
-    table::SpotRows,
+    table::DigitRow,
 };
 
-/// The number of lines that are examined: enough for the largest table below a long preamble.
-const LINES_MAX: usize = 4 * CLAIM_SPOTS_MAX;
 /// The most numbers that are read, including those that are near no constant.
 const FOUND_NUMBERS_MAX: usize = 20 * CLAIM_NUMBERS_MAX;
-/// How much of a line after a number is examined.
-const TAIL_BYTES_MAX: usize = 256;
 /// A line of this many digits after a closed number shows that it goes on.
 const LINE_DIGITS_MIN: usize = 10;
 
 pub(super) fn read(source: DigitSource<'_>, sink: NumberSink<'_, '_>) -> Result<DigitFile, DigitFileError> {
     let source = if sink.likeness.is_of_earlier_version() { source } else { source.without_invisible()? };
-    let mut reader =
-        TextReader { cursor: TextCursor::new(source), sink, skips: SkipLog::default(), spots: Vec::new() };
+    let mut reader = TextReader {
+        cursor: TextCursor::new(source),
+        sink,
+        skips: SkipLog::default(),
+        spots: Vec::new(),
+        caches: TextCaches::default(),
+        run_caches: RunCaches::default(),
+    };
     loop {
         reader.cursor.look_ahead(reader.sink.total())?;
         let has_stopped = reader.sink.found.last().is_some_and(|number| number.form.end == DigitsEnd::Unread);
         if has_stopped || reader.cursor.rest().is_empty() {
             return reader.finish();
         }
-        let (bytes, content) = reader.next_content()?;
+        let (end, content) = reader.next_content()?;
+        let bytes = reader.cursor.bytes_to(end);
         match content {
             TextContent::Nothing => reader.pass_over(bytes),
-            TextContent::Table(rows) => reader.read_table(bytes, &rows)?,
+            TextContent::Table(rows) => reader.read_table(end, rows)?,
             TextContent::Number(..) if reader.sink.found.len() == FOUND_NUMBERS_MAX => {
                 reader.pass_over(bytes);
                 return Err(DigitFileError::TooManyNumbers { line: reader.cursor.line_number() });
@@ -63,12 +60,24 @@ pub(super) fn read(source: DigitSource<'_>, sink: NumberSink<'_, '_>) -> Result<
     }
 }
 
-/// What the next bytes of a text hold, or for a number what follows them.
-enum TextContent {
-    Nothing,
-    Table(SpotRows),
-    /// It has an extent if the file is read for an earlier manifest.
-    Number(NumberAhead, Option<NumberExtent>),
+/// Findings about the lines that the cursor sees.
+#[derive(Default)]
+struct TextCaches {
+    /// The value of [`TextCursor::refills`] for which they hold.
+    refills: u64,
+    content: ContentFinder,
+    /// Whether the next line has more digits of a number, if the text after the number is apart or touches it.
+    continuations: [LineSearch<bool>; 2],
+}
+
+impl TextCaches {
+    /// Forgets everything if the look-ahead has grown, because its last lines may then read differently.
+    fn current(&mut self, cursor: &TextCursor<'_>) -> &mut Self {
+        if self.refills != cursor.refills {
+            *self = Self { refills: cursor.refills, ..Self::default() };
+        }
+        self
+    }
 }
 
 struct TextReader<'i, 'a, 's> {
@@ -76,139 +85,45 @@ struct TextReader<'i, 'a, 's> {
     sink: NumberSink<'a, 's>,
     skips: SkipLog,
     spots: Vec<SpotCheck>,
+    caches: TextCaches,
+    run_caches: RunCaches,
 }
 
 impl TextReader<'_, '_, '_> {
-    /// Examines the next section. Returns a number of bytes with their content.
-    fn next_content(&self) -> Result<(usize, TextContent), DigitFileError> {
+    /// Examines the next section. Returns an offset, and the content up to there.
+    fn next_content(&mut self) -> Result<(u64, TextContent), DigitFileError> {
+        let cursor = &self.cursor;
         let likeness = self.sink.likeness;
-        let is_first = self.cursor.offset == 0;
         let has_room = !likeness.is_of_earlier_version()
-            || self.sink.found.len() < CLAIM_NUMBERS_MAX && (is_first || !likeness.is_blind());
-        let offset_of = |line: &DigitLine<'_>| self.cursor.rest().len() - line.onward.len();
-        let mut lines = Vec::new();
-        let mut bytes = 0;
-        let mut next = None;
-        let mut is_whole = true;
-        for line in self.cursor.lines() {
-            next = has_room
-                .then(|| opening::find(&line, 0, likeness, BareDigits::Distinct))
-                .flatten()
-                .map(|it| (line, it));
-            if next.is_some() || lines.len() == LINES_MAX && !is_first {
-                break;
-            }
-            bytes += line.bytes;
-            if has_room && line.characters_before == 0 && !line.is_filler() {
-                is_whole &= lines.len() < LINES_MAX;
-                lines.extend(is_whole.then_some(line));
-            }
+            || self.sink.found.len() < CLAIM_NUMBERS_MAX && (cursor.offset == 0 || !likeness.is_blind());
+        if !has_room {
+            return Ok((
+                cursor.lines().last().map_or(cursor.offset, |line| line.end()),
+                TextContent::Nothing,
+            ));
         }
-        is_whole &= next.is_some() || self.cursor.source.has_ended() && bytes == self.cursor.rest().len();
-        let is_only = is_first && next.is_none();
-        let layout = layout::first_of(&lines, likeness);
-        let section = self
-            .cursor
-            .lines()
-            .take_while(|line| offset_of(line) < bytes && !likeness.is_of_earlier_version());
-        if let Some((line, opening)) = opening::behind_numbers(section.take(LINES_MAX), likeness) {
-            match &layout {
-                Ok(Some(TextLayout::Run(start, _)))
-                    if starts_constant(&lines, start, (line.index, opening.begins), likeness) => {}
-                Ok(Some(TextLayout::Table(rows)))
-                    if rows
-                        .in_line(line.index)
-                        .is_some_and(|(spot, _)| spot.place == spot.digits.len() as u64)
-                        && !rows.are_part_of_run(&lines) => {}
-                Ok(Some(TextLayout::Table(rows)))
-                    if rows.is_convincing()
-                        && rows.first_index() < line.index
-                        && rows.in_line(line.index).is_none() =>
-                {
-                    bytes = offset_of(&line);
-                }
-                _ => {
-                    return Ok((offset_of(&line), self.opened(&[], &line, opening)));
-                }
-            }
-        }
-        match layout {
-            Err(error) if is_only => return Err(error),
-            Ok(Some(TextLayout::Table(_))) if is_only && !is_whole => {
-                return Err(DigitFileError::TableTooLong);
-            }
-            Ok(Some(TextLayout::Table(rows))) if is_only || rows.is_convincing() => {
-                if self.cursor.source.is_cut_short() {
-                    return Err(DigitFileError::TableCutShort);
-                }
-                return Ok((bytes, TextContent::Table(rows)));
-            }
-            Ok(Some(TextLayout::Run(start, numbering))) if is_only || start.is_convincing() => {
-                let number = started(&lines, &start, numbering);
-                let line = &lines[start.index];
-                let extent = likeness
-                    .is_of_earlier_version()
-                    .then(|| NumberExtent::run(&lines[..start.index], line, &number));
-                return Ok((offset_of(line), TextContent::Number(number, extent)));
-            }
-            _ => {}
-        }
-        let content =
-            next.map_or(TextContent::Nothing, |(line, opening)| self.opened(&lines, &line, opening));
-        Ok((bytes, content))
-    }
-
-    /// Decides how the number goes on that opens in `line`.
-    fn opened(&self, header: &[DigitLine<'_>], line: &DigitLine<'_>, opening: NumberOpening) -> TextContent {
-        let NumberOpening { begins, at, lead, radix, .. } = opening;
-        let label = &line.text[..begins];
-        let has_label = line.characters_before > 0 || !trim_start(label, b"").is_empty();
-        let below =
-            self.cursor.lines().skip_while(|other| other.index <= line.index).filter(|it| !it.is_filler());
-        let has_opening =
-            |line: &DigitLine<'_>| opening::find(line, 0, self.sink.likeness, BareDigits::None).is_some();
-        let below = below.take(LINES_MAX).take_while(|line| !has_opening(line));
-        let lines: Vec<DigitLine<'_>> = [*line].into_iter().chain(below).collect();
-
-        let digits = &line.text[at.min(line.text.len())..];
-        let start = DigitStart::opened(
-            at,
-            matches!(lead, NumberLead::Point(_)),
-            count_digits(&digits[..digits.len().min(TAIL_BYTES_MAX)]),
-        );
-        let numbering = if radix == Radix::Hexadecimal {
-            let masked: Vec<Vec<u8>> = lines.iter().map(|line| as_decimals(line.text)).collect();
-            let lines: Vec<_> =
-                lines.iter().zip(&masked).map(|(line, text)| DigitLine { text, ..*line }).collect();
-            layout::numbering(&lines, &start)
-        } else {
-            layout::numbering(&lines, &start)
-        };
-        let number = NumberAhead { begins, at, lead, radix, has_label, is_convincing: true, numbering };
-        let extent = self
-            .sink
-            .likeness
-            .is_of_earlier_version()
-            .then(|| NumberExtent::opened(header, &lines, &number, start.line_digits));
-        TextContent::Number(number, extent)
+        self.caches.current(cursor).content.find(cursor, likeness)
     }
 
     fn pass_over(&mut self, bytes: usize) {
         self.cursor.pass(bytes, |line, text| self.skips.note(SkipReason::Text, line.number, text));
     }
 
-    fn read_table(&mut self, bytes: usize, rows: &SpotRows) -> Result<(), DigitFileError> {
-        self.cursor.pass(bytes, |line, text| match rows.in_line(line.index) {
-            Some((spot, _)) if spot.place > DECIMALS_MAX => {
-                self.skips.note(SkipReason::Far, line.number, text);
-            }
-            Some((spot, bytes)) => {
+    /// Leaves the cursor at offset `end`.
+    fn read_table(&mut self, end: u64, rows: Vec<DigitRow>) -> Result<(), DigitFileError> {
+        for row in rows {
+            self.pass_over(self.cursor.bytes_to(row.offset));
+            let Some(line) = self.cursor.line() else { break };
+            if row.place > DECIMALS_MAX {
+                self.skips.note(SkipReason::Far, line.number, line.text);
+            } else {
                 self.skips.read(line.number);
-                self.skips.note(SkipReason::Beside, line.number, &text[bytes..]);
-                self.spots.push(spot);
+                self.skips.note(SkipReason::Beside, line.number, &line.text[row.bytes..]);
+                self.spots.push(SpotCheck { place: row.place, digits: row.digits, line: Some(line.number) });
             }
-            None => self.skips.note(SkipReason::Text, line.number, text),
-        });
+            self.cursor.skip_line(line.bytes);
+        }
+        self.pass_over(self.cursor.bytes_to(end));
         if self.spots.len() > CLAIM_SPOTS_MAX { Err(DigitFileError::TableTooLong) } else { Ok(()) }
     }
 
@@ -247,6 +162,10 @@ impl TextReader<'_, '_, '_> {
                     found.form.end = DigitsEnd::Missing;
                 }
                 found.is_in_sentence = is_in_sentence && found.form.lines == Some(LineSpan::of(first_line));
+                if error.is_some() {
+                    // The selection passes over such a number.
+                    found.form.doubts.passed = Vec::new();
+                }
                 found.error = error;
             }
             (None, Some(error)) if is_first => return Err(error),
@@ -264,10 +183,10 @@ impl TextReader<'_, '_, '_> {
         number: &NumberAhead,
         extent: Option<NumberExtent>,
     ) -> Result<NumberEnd, DigitFileError> {
-        let Self { cursor, sink, skips, .. } = self;
+        let Self { cursor, sink, skips, run_caches, .. } = self;
         match extent {
             Some(extent) => extent.read(number.at, cursor, sink, skips),
-            None => run::read(number, cursor, sink, skips),
+            None => run::read(number, cursor, sink, skips, run_caches),
         }
     }
 
@@ -288,14 +207,16 @@ impl TextReader<'_, '_, '_> {
         let tail =
             NumberTail { text: &line.text[..line.text.len().min(TAIL_BYTES_MAX)], is_glued, has_label };
         let is_in_sentence = tail.is_in_sentence() && suffix.is_none();
-        let goes_on = |next: DigitLine<'_>| {
+        let goes_on = |next: &DigitLine<'_>| {
             let mut digits = Vec::new();
-            take_digits(next.text, &mut digits).is_empty() && digits.len() >= LINE_DIGITS_MIN && !opens(&next)
+            take_digits(next.text, &mut digits).is_empty() && digits.len() >= LINE_DIGITS_MIN && !opens(next)
         };
-        let is_last = tail.is_final()
-            || !self.cursor.lines().skip(1).find(|next| !next.is_filler()).is_some_and(goes_on);
+        let search = &mut self.caches.current(&self.cursor).continuations[usize::from(is_glued)];
+        let next = search
+            .find(&self.cursor, line.end()..u64::MAX, |next| (!next.is_filler()).then(|| goes_on(next)));
+        let is_last = tail.is_final() || !next.is_some_and(|(_, goes_on)| goes_on);
         let must_close = matches!(end, NumberEnd::InLine { .. });
-        if must_close && !(opens(&line) || (suffix.is_some() || tail.closes()) && is_last) {
+        if must_close && !(is_last && (suffix.is_some() || tail.closes()) || opens(&line)) {
             return Err(line.stray(0));
         }
         let suffix = suffix.unwrap_or_default();
@@ -327,42 +248,4 @@ impl TextReader<'_, '_, '_> {
 struct NumberClosing {
     suffix: NumberSuffix,
     is_in_sentence: bool,
-}
-
-/// Whether a start takes in the first digits of the constant, and no number that stands apart. `known` is the index of
-/// their line and their byte in it.
-fn starts_constant(
-    lines: &[DigitLine<'_>],
-    start: &DigitStart,
-    known: (u64, usize),
-    likeness: &Likeness,
-) -> bool {
-    let line = &lines[start.index];
-    let (label, text) = line.onward.split_at(started(lines, start, None).begins);
-    start.is_expected
-        && start.is_convincing()
-        && (line.index, label.len()) <= known
-        && matches!(text, [b'0'..=b'9' | b'.', ..])
-        && !first_digits::is_aside(TextGap(label), text, likeness)
-}
-
-/// Describes a run of decimals that has no opening.
-fn started(lines: &[DigitLine<'_>], start: &DigitStart, numbering: Option<LineNumbering>) -> NumberAhead {
-    let integer = start.integer_part.clone().unwrap_or_default();
-    let text = &lines[start.index].text[..start.at];
-    let (begins, lead) = if start.has_point {
-        (text[..text.len() - 1].trim_ascii_end().len() - integer.len(), NumberLead::Point(integer))
-    } else {
-        (start.at, NumberLead::Integer(integer.len()))
-    };
-    let label = &text[..begins];
-    NumberAhead {
-        begins,
-        at: start.at,
-        lead,
-        radix: Radix::Decimal,
-        has_label: !trim_start(label, b"").is_empty(),
-        is_convincing: start.has_point || start.is_expected,
-        numbering,
-    }
 }

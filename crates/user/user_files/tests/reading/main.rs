@@ -2,6 +2,7 @@
 
 mod beginnings;
 mod containers;
+mod logs;
 mod markup;
 mod mixtures;
 mod numbers;

@@ -9,6 +9,7 @@ use super::{
 use crate::digit_file::{
     DigitFileError,
     bounds::{NumberAhead, NumberEnd},
+    cache::section::Section,
     characters::{cell_bytes, take_digits, take_digits_in},
     joint::QUOTES,
     lines::{DigitLine, TextCursor},
@@ -28,32 +29,31 @@ pub(in crate::digit_file) enum NumberExtent {
 }
 
 impl NumberExtent {
-    pub(in crate::digit_file) fn run(
-        header: &[DigitLine<'_>],
-        line: &DigitLine<'_>,
-        number: &NumberAhead,
-    ) -> Self {
-        Self::Run(Box::new(LineRun::new(header, &line.text[..number.begins], number.at, number.numbering)))
+    pub(in crate::digit_file) fn run(header: &[&[u8]], line: &[u8], number: &NumberAhead) -> Self {
+        Self::Run(Box::new(LineRun::new(header, &line[..number.begins], number.at, number.numbering)))
     }
 
-    /// The number opens in the first of `lines`, which has `line_digits` digits after the point.
+    /// The number opens in `line`, which has `line_digits` digits after the point.
     pub(in crate::digit_file) fn opened(
-        header: &[DigitLine<'_>],
-        lines: &[DigitLine<'_>],
+        header: &[&[u8]],
+        line: &DigitLine<'_>,
+        below: Section<'_>,
         number: &NumberAhead,
         line_digits: usize,
     ) -> Self {
-        let line = &lines[0];
         let is_decimal = number.radix == Radix::Decimal;
         let is_title = || {
-            let rows = table::read(&lines[1..], None).ok().flatten();
+            let rows = table::read(below, None).ok().flatten();
             rows.is_some_and(|rows| {
                 rows.is_convincing()
-                    && lines.iter().take(TITLE_LINES_MAX).any(|line| line.index == rows.first_index())
+                    && below
+                        .indices()
+                        .take(TITLE_LINES_MAX - 1)
+                        .any(|index| below.line(index).offset == rows.first_offset())
             })
         };
         if number.numbering.is_some() {
-            Self::run(header, line, number)
+            Self::run(header, line.text, number)
         } else if line.text[..number.begins].last().is_some_and(|last| QUOTES.contains(last)) {
             Self::Literals
         } else if let Some(bytes) = cell_bytes(&line.onward[number.at..]).filter(|_| is_decimal) {
@@ -62,7 +62,7 @@ impl NumberExtent {
             let digits = &line.text[number.at..];
             Self::Bytes(digits.len() - take_digits(digits, &mut Vec::new()).len())
         } else {
-            Self::run(header, line, number)
+            Self::run(header, line.text, number)
         }
     }
 

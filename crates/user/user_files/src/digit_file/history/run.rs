@@ -104,7 +104,7 @@ pub(in crate::digit_file) struct LineRun {
 impl LineRun {
     /// `label` precedes the number in its first line, and its digits start at `first_byte`.
     pub(super) fn new(
-        header: &[DigitLine<'_>],
+        header: &[&[u8]],
         label: &[u8],
         first_byte: usize,
         numbering: Option<LineNumbering>,
@@ -136,7 +136,7 @@ impl LineRun {
             gap: RunGap::None,
             is_in_comment: false,
             latest_number: None,
-            headings: header.iter().map(|line| letters(line.text)).collect(),
+            headings: header.iter().map(|line| letters(line)).collect(),
             unexplained: BTreeMap::new(),
             end: None,
             text_lines: 0,
@@ -219,7 +219,7 @@ impl LineRun {
             };
             let is_apart = self.gap > RunGap::None || self.is_latest_last;
             let is_other = next.is_some() && digits < LINE_DIGITS_MIN
-                || !is_clean && is_apart && table::is_marked_row(&line)
+                || !is_clean && is_apart && table::is_marked_row(line.text)
                 || !is_clean
                     && self.is_latest_last
                     && digits < LINE_DIGITS_MIN

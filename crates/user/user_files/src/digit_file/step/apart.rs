@@ -27,16 +27,18 @@ impl<'t> StepSearch<'t> {
         let Some(next) = group.next_in_line() else { return false };
         let sign = next.gap_before();
         let width = self.pattern.width;
-        let are_short = group.width().max(next.width()) < ROW_DIGITS_MIN
-            && (next.width() != width || next.row_digits() < ROW_DIGITS_MIN || group.width() == width);
-        let is_joint = match str::from_utf8(sign.0).unwrap_or_default() {
-            "." => group.width() < LONG_RUN_DIGITS,
-            "," => group.width() <= THOUSANDS_DIGITS && next.width() == THOUSANDS_DIGITS,
-            ":" | "/" | "^" => are_short,
-            sign => are_short && matches!(sign.trim(), "-" | "--" | "–" | ".." | "to" | "of" | "/"),
+        let are_short = || {
+            group.width().max(next.width()) < ROW_DIGITS_MIN
+                && (next.width() != width || group.width() == width || !next.has_row_of(ROW_DIGITS_MIN))
         };
-        let is_separator = self.pattern.separates(sign) || sign.0 == group.gap().0;
-        is_joint && !(is_separator && group.width() == width)
+        let is_range = |sign: &str| matches!(sign.trim(), "-" | "--" | "–" | ".." | "to" | "of" | "/");
+        let is_joint = match sign.0 {
+            b"." | b"," => group.is_joined_by_point(next),
+            b":" | b"/" | b"^" => are_short(),
+            sign => str::from_utf8(sign).is_ok_and(is_range) && are_short(),
+        };
+        let is_separator = || self.pattern.separates(sign) || sign.0 == group.gap().0;
+        is_joint && !(group.width() == width && is_separator())
     }
 
     /// Whether a group is part of a word, or has digits that the number cannot have.
@@ -94,20 +96,24 @@ impl<'t> StepSearch<'t> {
         let RunPattern { width, latest_width, .. } = *self.pattern;
         let gap = group.gap();
         let is_begun = !gap.ends_line() && latest_width < width;
-        let is_placed = if gap.ends_line() {
-            self.pattern.aligns(gap) || gap.last_line().is_plain() && !gap.has_letters()
-        } else {
-            group.is_first() && !gap.has_letters()
+        let is_placed = || {
+            if gap.ends_line() {
+                self.pattern.aligns(gap) || gap.last_line().is_plain() && !self.has_letters(gap)
+            } else {
+                !self.has_letters(gap)
+            }
         };
-        if group.width() >= width || !is_placed {
+        if group.width() >= width || !group.is_first() && !gap.ends_line() {
             return false;
         }
         let begun = if is_begun { latest_width } else { 0 };
         let mut digits = 0;
         for piece in group.onward_in_line() {
-            let is_count = piece.value() == Some(self.count + digits as u64)
-                || number_offset.is_some_and(|it| self.offset + piece.start as u64 >= it);
-            if is_count || begun + digits > 0 && !piece.gap_before().may_split_group() {
+            let is_count = || {
+                piece.value() == Some(self.count + digits as u64)
+                    || number_offset.is_some_and(|it| self.offset + piece.start as u64 >= it)
+            };
+            if begun + digits > 0 && !piece.gap_before().may_split_group() || is_count() {
                 return false;
             }
             digits += piece.width();
@@ -115,7 +121,7 @@ impl<'t> StepSearch<'t> {
                 break;
             }
         }
-        begun + digits == width
+        begun + digits == width && is_placed()
     }
 
     /// Whether a few digits before a row are part of the number. `digits` counts all such digits.
@@ -142,7 +148,7 @@ impl<'t> StepSearch<'t> {
         let is_regular = pattern.latest_width == pattern.width && self.has_width(row);
         let is_short = group.width() < ROW_DIGITS_MIN;
         let is_in_text =
-            group.precedes_word() || !is_known && (gap.has_letters() || !group.is_first() && !is_aligned);
+            group.precedes_word() || !is_known && (self.has_letters(gap) || !group.is_first() && !is_aligned);
         let is_in_separator = is_regular && pattern.separates(row.gap());
         let is_indented = is_alone
             && is_short
@@ -168,7 +174,7 @@ impl<'t> StepSearch<'t> {
             return !gap.has_any(REMARK_SIGNS)
                 && (!is_regular || !is_short || is_known && !pattern.is_line_whole());
         }
-        let is_short_line = is_known && is_alone && !gap.skips_lines() && !pattern.sets_apart(gap);
+        let is_short_line = is_known && is_alone && !gap.skips_lines() && !self.sets_apart(gap);
         let is_ragged = !is_regular && gap.is_plain() && !(is_alone && gap.skips_lines());
         is_plain && !is_short || is_short_line || is_ragged
     }
@@ -180,7 +186,7 @@ impl<'t> StepSearch<'t> {
         if self.count < ROW_DIGITS_MIN as u64 && group.is_first() && gap.may_split_group() {
             return true;
         }
-        if !gap.is_plain() || gap.skips_lines() || pattern.sets_apart(gap) || group.precedes_word() {
+        if !gap.is_plain() || gap.skips_lines() || self.sets_apart(gap) || group.precedes_word() {
             return false;
         }
         if group.has_bare_line() && digits >= LONG_RUN_DIGITS {
@@ -195,7 +201,7 @@ impl<'t> StepSearch<'t> {
         let is_line_number = ends_first_line && group.digits() == b"1" && pattern.width >= GROUP_DIGITS_MIN;
         let is_amid_line =
             group.has_bare_line() && group.next_in_line().is_some() && !gap.has_any(CELL_SIGNS);
-        pattern.separates(gap) && !is_line_number || is_amid_line
+        self.separates(gap) && !is_line_number || is_amid_line
     }
 
     /// Whether the digits before a row are those that a group or a line lacks.
@@ -217,28 +223,32 @@ impl<'t> StepSearch<'t> {
         if may_be_cut_count && !self.pattern.aligns(gap) {
             return false;
         }
-        let is_in_sentence =
-            group.precedes_word() && !group.ends_like_line_above() && !self.pattern.has_numbers_in_margin();
-        if self.is_expected_place(group) {
-            return !(gap.ends_line() && is_in_sentence);
-        }
-        let is_adjacent = if gap.ends_line() {
-            self.pattern.aligns(gap) && !gap.skips_lines()
-        } else {
-            gap.is_plain() && group.next_in_line().is_some()
+        let is_in_sentence = || {
+            !self.pattern.has_numbers_in_margin()
+                && group.precedes_word()
+                && !self.ends_like_line_above(group)
         };
-        if is_in_sentence && group.width() != self.pattern.width
-            || self.pattern.sets_apart(gap) && !is_adjacent
-        {
+        if self.is_expected_place(group) {
+            return !(gap.ends_line() && is_in_sentence());
+        }
+        let is_adjacent = || {
+            if gap.ends_line() {
+                self.pattern.aligns(gap) && !gap.skips_lines()
+            } else {
+                gap.is_plain() && group.next_in_line().is_some()
+            }
+        };
+        let is_placed = if self.sets_apart(gap) && !is_adjacent() {
             false
         } else if self.count <= 1 {
             let is_remark = self.pattern.has_numbers_in_margin() && gap.has_any(REMARK_SIGNS);
-            !gap.has_letters() && !is_remark || self.pattern.aligns(gap)
+            !self.has_letters(gap) && !is_remark || self.pattern.aligns(gap)
         } else if gap.ends_line() {
             self.may_be_last_line(group)
         } else {
             self.may_end_line(group)
-        }
+        };
+        is_placed && (group.width() == self.pattern.width || !is_in_sentence())
     }
 
     /// Whether the text before a group has led to digits before.
@@ -249,16 +259,16 @@ impl<'t> StepSearch<'t> {
         if gap.skips_lines() && !pattern.is_line_whole() && pattern.short_lines == 0 {
             return false;
         }
-        let is_framed = pattern.aligns(gap) && pattern.is_margin_repeated && !margin.is_plain();
-        let is_nearly_aligned = pattern.separates(gap)
+        let is_framed = pattern.is_margin_repeated && !margin.is_plain() && pattern.aligns(gap);
+        let is_nearly_aligned = self.separates(gap)
             && pattern.is_line_whole()
             && (margin.0.len() <= TAG_BYTES || !gap.is_plain());
-        self.is_in_layout(gap) || (is_framed || is_nearly_aligned) && !pattern.sets_apart(gap)
+        self.is_in_layout(gap) || (is_framed || is_nearly_aligned) && !self.sets_apart(gap)
     }
 
     /// Whether the verdict can tell if these digits are the constant's.
     fn is_telling(&self, group: DigitGroup<'t>) -> bool {
-        let digits = group.row_digits();
+        let digits = group.row_digits_up_to(ROW_DIGITS_MIN);
         digits >= TELLING_DIGITS_MIN && (digits < ROW_DIGITS_MIN || group.width() == self.pattern.width)
     }
 
@@ -269,7 +279,7 @@ impl<'t> StepSearch<'t> {
 
     fn may_end_line(&self, group: DigitGroup<'t>) -> bool {
         let gap = group.gap();
-        if gap.has_letters() || !group.is_first() || gap.has_any(REMARK_SIGNS) || gap.has_any(b";/=") {
+        if !group.is_first() || self.has_letters(gap) || gap.has_any(REMARK_SIGNS) || gap.has_any(b";/=") {
             return false;
         }
         // A star that does not close is a product.
@@ -289,28 +299,31 @@ impl<'t> StepSearch<'t> {
         let gap = group.gap();
         let margin = gap.last_line();
         let is_aligned = pattern.aligns(gap);
-        let is_cell = self.follows_cell(group);
+        let is_cell = || self.follows_cell(group);
         let is_second_line = pattern.digits_above == 0;
-        let is_footer = gap.whole_lines().filter(|line| line.has_letters()).count() > 1;
-        let is_in_log = pattern.has_numbers_in_margin() || group.ends_like_line_above();
+        let is_footer =
+            || self.has_letters(gap) && gap.whole_lines().filter(|line| line.has_letters()).nth(1).is_some();
+        let is_in_log = || pattern.has_numbers_in_margin() || self.ends_like_line_above(group);
         let is_column = pattern.line_digits == group.width() && pattern.line_digits == pattern.width;
-        if (is_aligned && is_column && (!gap.has_letters() || is_in_log) || gap.joins_literals() && !is_cell)
-            && !gap.skips_lines()
+        if !gap.skips_lines()
+            && (is_aligned && is_column && (!self.has_letters(gap) || is_in_log())
+                || gap.joins_literals() && !is_cell())
         {
             return true;
         }
         if is_aligned
             && self.count >= LONG_RUN_DIGITS as u64
             && pattern.is_line_whole()
-            && !is_footer
-            && !is_cell
+            && !is_footer()
+            && !is_cell()
         {
-            let is_alike = group.ends_like_line_above() && (!gap.has_any(b";") || margin.has_any(QUOTES));
+            let is_alike =
+                || self.ends_like_line_above(group) && (!gap.has_any(b";") || margin.has_any(QUOTES));
             return !is_second_line
                 || self.is_telling(group)
-                || is_alike
+                || is_alike()
                 || pattern.has_numbers_in_margin()
-                || !gap.has_letters() && !gap.skips_lines();
+                || !self.has_letters(gap) && !gap.skips_lines();
         }
         // A single digit that was a guess may be a page, and the constant's next digit by chance.
         if is_aligned
@@ -320,13 +333,15 @@ impl<'t> StepSearch<'t> {
         {
             return true;
         }
-        let is_formula = !margin.has_any(QUOTES)
-            && (gap.first_line().has_any(b"*/+-")
-                || !margin.is_plain() && group.rest_of_line().has_letters());
-        if is_formula || gap.has_letters() || gap.has_any(b";)]") || count_digits(margin.0) > 0 {
+        let is_formula = || {
+            !margin.has_any(QUOTES)
+                && (gap.first_line().has_any(b"*/+-")
+                    || !margin.is_plain() && group.rest_of_line().has_letters())
+        };
+        if count_digits(margin.0) > 0 || self.has_letters(gap) || is_formula() || gap.has_any(b";)]") {
             return false;
         }
-        if group.row_digits() >= ROW_DIGITS_MIN && gap.is_plain() && !is_cell {
+        if group.has_row_of(ROW_DIGITS_MIN) && gap.is_plain() && !is_cell() {
             return true;
         }
         let follows_last_line =
@@ -335,7 +350,7 @@ impl<'t> StepSearch<'t> {
         if follows_last_line && pattern.line_digits > SLACK_DIGITS && (gap.skips_lines() || !is_aligned) {
             return false;
         }
-        let is_next_line = !gap.skips_lines() && !is_cell && (is_second_line || gap.is_plain());
+        let is_next_line = !gap.skips_lines() && !is_cell() && (is_second_line || gap.is_plain());
         let is_other_form = margin.has_any(b"([<-+") && !margin.has_any(QUOTES);
         is_next_line && !is_other_form || self.is_telling(group) && margin.is_plain()
     }
@@ -344,7 +359,7 @@ impl<'t> StepSearch<'t> {
     pub(super) fn distance(&self, group: DigitGroup<'t>) -> usize {
         let gap = group.gap();
         if !gap.ends_line()
-            || group.row_digits() >= ROW_DIGITS_MIN
+            || group.has_row_of(ROW_DIGITS_MIN)
             || gap.0 != gap.without_emphasis().0 && self.is_in_layout(gap.without_emphasis())
             || !gap.skips_lines()
                 && (self.pattern.aligns(gap) || gap.is_plain() && group.width() >= GROUP_DIGITS_MIN)
@@ -352,15 +367,15 @@ impl<'t> StepSearch<'t> {
             return 0;
         }
         usize::from(!self.pattern.aligns(gap))
-            + usize::from(!group.ends_like_line_above())
-            + usize::from(!self.pattern.separates(gap))
+            + usize::from(!self.ends_like_line_above(group))
+            + usize::from(!self.separates(gap))
     }
 
     /// Whether the last digits stand where the layout has its next ones, so that they need no seam.
     pub(super) fn ends_layout(&self, group: DigitGroup<'t>) -> bool {
         let RunPattern { width, latest_width, line_digits, digits_above, .. } = *self.pattern;
         let gap = group.gap();
-        if group.value() == Some(self.count) || group.width() > width || self.pattern.sets_apart(gap) {
+        if group.value() == Some(self.count) || group.width() > width || self.sets_apart(gap) {
             return false;
         }
         if !gap.ends_line() {
@@ -376,7 +391,7 @@ impl<'t> StepSearch<'t> {
         let is_second_line = digits_above == 0
             && gap.is_plain()
             && !gap.has_any(CELL_SIGNS)
-            && group.row_digits() >= GROUP_DIGITS_MIN
+            && group.has_row_of(GROUP_DIGITS_MIN)
             && line_digits <= PAGE_LINE_DIGITS_MAX;
         (self.is_in_layout(gap) || is_second_line) && !gap.skips_lines() && self.pattern.is_line_whole()
     }

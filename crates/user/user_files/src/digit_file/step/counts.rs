@@ -6,9 +6,11 @@ use job::claims::Radix;
 
 use super::{ROW_DIGITS_MIN, SLACK_DIGITS, StepSearch};
 use crate::digit_file::{
+    cache::line_rest::LineRestCache,
     characters::{THOUSANDS_DIGITS, as_decimals, count_digits},
     gap::TextGap,
     groups::DigitGroup,
+    numbering::{LineNumbering, NumberedLine},
 };
 
 /// The number beside a line may be off by the digits of this many lines.
@@ -25,9 +27,11 @@ pub(super) enum LineCount {
 
 impl<'t> StepSearch<'t> {
     /// Finds the number beside the line in which the digits start.
-    pub(in crate::digit_file) fn first_number_offset(&self) -> Option<u64> {
-        self.pattern.numbering.filter(|numbering| !numbering.is_first)?;
-        match self.line_count(0) {
+    pub(in crate::digit_file) fn first_number_offset(&self, cache: &mut LineRestCache) -> Option<u64> {
+        let numbering = self.pattern.numbering.filter(|numbering| !numbering.is_first)?;
+        let line = cache.get(self.cursor.unbroken(), self.offset, self.radix);
+        let (numbered, digits) = line.split(numbering);
+        match self.judge_number(line.text(), numbering, numbered?, digits) {
             LineCount::Fits(digits) | LineCount::Jumps(digits) => Some(self.offset + digits.end as u64),
             LineCount::None => None,
         }
@@ -61,6 +65,17 @@ impl<'t> StepSearch<'t> {
         let line = masked.as_deref().unwrap_or(line);
         let Some(numbered) = numbering.split(line) else { return LineCount::None };
         let digits = count_digits(&line[numbered.digits.clone()]);
+        self.judge_number(line, numbering, numbered, digits)
+    }
+
+    /// The line has `digits` digits beside its number.
+    fn judge_number(
+        &self,
+        line: &[u8],
+        numbering: LineNumbering,
+        numbered: NumberedLine,
+        digits: usize,
+    ) -> LineCount {
         let slack = SLACK_LINES * line.len() as u64;
         let is_near = numbered.number.abs_diff(self.count) <= slack;
         // Without a mark of its own, only the value tells a count from a group.
@@ -104,29 +119,30 @@ impl<'t> StepSearch<'t> {
         else {
             return false;
         };
+        let is_next_page = self.pattern.latest_aside.is_some_and(|page| value.checked_sub(1) == Some(page));
+        if !is_next_page && !self.counts(value, 0) {
+            return false;
+        }
         let gap = group.gap();
         let begins_table_row = group.is_first()
             && gap.skips_lines()
             && group.rest().starts_with(b"\t")
             && group.is_alone_in_line();
-        if (self.pattern.sets_apart(gap) || begins_table_row)
-            && self.pattern.latest_aside.is_some_and(|page| value.checked_sub(1) == Some(page))
-            && !self.pattern.separates(gap)
-        {
+        if is_next_page && (self.sets_apart(gap) || begins_table_row) && !self.separates(gap) {
             return true;
         }
         // Where digits could stand, a small count is more likely chance.
         let could_be_digits =
             group.width() == self.pattern.width || self.is_in_layout(gap) || self.pattern.aligns(gap);
-        if could_be_digits && !self.pattern.sets_apart(gap) {
+        if could_be_digits && !self.sets_apart(gap) {
             let is_telling = group.width() >= THOUSANDS_DIGITS && group.width() != self.pattern.width;
             let follows_line = self.pattern.line_digits == self.pattern.digits_above && !gap.ends_line();
-            let is_next_cell = gap.first_line().has_any(b"\t") && !self.pattern.separates(gap);
+            let is_next_cell = gap.first_line().has_any(b"\t") && !self.separates(gap);
             let is_apart = (gap.skips_lines() || gap.ends_line() && (group.precedes_word() || is_next_cell))
                 && !self.is_row(group);
             return value == self.count && (is_telling && follows_line || is_apart);
         }
-        let is_in_row = gap.is_plain() && !gap.ends_line() && !self.pattern.sets_apart(gap);
+        let is_in_row = gap.is_plain() && !gap.ends_line() && !self.sets_apart(gap);
         value == self.count || !could_be_digits && !is_in_row && self.counts(value, 0)
     }
 
@@ -134,12 +150,12 @@ impl<'t> StepSearch<'t> {
     pub(super) fn may_be_no_count(&self, group: DigitGroup<'t>, is_only: bool) -> bool {
         let pattern = self.pattern;
         let gap = group.gap();
-        let is_cell_of_counts = pattern.sets_apart(gap) && gap.first_line().has_any(b"\t");
-        let is_next_line = is_only && !gap.skips_lines() && !pattern.sets_apart(gap);
+        let is_cell_of_counts = self.sets_apart(gap) && gap.first_line().has_any(b"\t");
+        let is_next_line = is_only && !gap.skips_lines() && !self.sets_apart(gap);
         pattern.aligns(gap)
             && pattern.is_line_whole()
             && !is_cell_of_counts
-            && (pattern.separates(gap) || !gap.last_line().is_plain() || is_next_line)
+            && (self.separates(gap) || !gap.last_line().is_plain() || is_next_line)
     }
 
     /// Whether a count in its line confirms that a row, however short, has the next digits.

@@ -4,16 +4,14 @@ use job::claims::{HEAD_DECIMALS, Radix};
 
 use super::{
     GAP_BYTES_MAX, PAGE_LINE_DIGITS_MAX, ROW_DIGITS_MIN, RunStep, StepSearch, TELLING_DIGITS_MIN,
-    counts::LineCount, opening_at,
+    counts::LineCount,
 };
 use crate::digit_file::{
+    cache::groups::OpeningAhead,
     characters::{LONG_RUN_DIGITS, leading_digits, looks_like_digits, trim_start},
     closing::NumberSuffix,
     gap::{LINE_BREAKS, TextGap},
     groups::DigitGroup,
-    lines::DigitLine,
-    opening::NumberOpening,
-    table,
 };
 
 impl<'t> StepSearch<'t> {
@@ -32,8 +30,7 @@ impl<'t> StepSearch<'t> {
         }
         let first = first?;
         let gap = first.gap();
-        let is_explained =
-            first.width() == self.pattern.width || self.pattern.separates(gap) || self.is_count(first);
+        let is_explained = first.width() == self.pattern.width || self.separates(gap) || self.is_count(first);
         if matches!(gap.0, b"." | b":" | b"#" | b"\0") && self.count > 0 && !is_explained {
             return Some(RunStep::Closing);
         }
@@ -58,19 +55,19 @@ impl<'t> StepSearch<'t> {
     /// Finds a letter that takes the place of a digit before this group, in the current line of digits or the next.
     pub(super) fn slip_before(&self, group: DigitGroup<'t>) -> Option<usize> {
         let before = group.gap_before();
-        let sign = trim_start(before.last_line().0, b"");
-        let at = group.start - TextGap(sign).slip_bytes().filter(|bytes| *bytes == sign.len())?;
+        let slip_bytes = before.last_slip_bytes()?;
+        let at = group.start - slip_bytes;
         let line = &self.text
             [group.start - group.gap().last_line().0.len()..group.end + group.rest_of_line().0.len()];
-        let is_in_group = sign.len() == before.0.len() && !NumberSuffix::starts(&self.text[at..], self.radix)
+        let is_in_group = slip_bytes == before.0.len() && !NumberSuffix::starts(&self.text[at..], self.radix)
             || group.width() + 1 == self.pattern.width;
         let above = TextGap(&self.text[..at]);
         (is_in_group
-            && looks_like_digits(line)
-            && !above.has_letters()
+            && self.radix != Radix::Hexadecimal
+            && !self.has_letters(above)
             && !above.has_any(b";\"")
-            && self.radix != Radix::Hexadecimal)
-            .then_some(at)
+            && looks_like_digits(line))
+        .then_some(at)
     }
 
     pub(super) fn ends_before(&self, group: DigitGroup<'t>) -> bool {
@@ -92,23 +89,23 @@ impl<'t> StepSearch<'t> {
             && group.width() < LONG_RUN_DIGITS
             && before.is_plain()
             && !before.skips_lines();
-        if is_amid_groups && group.has_bare_line() {
+        let is_amid_row = matches!(before.0, b" ") && matches!(group.rest(), [b' ', b'0'..=b'9', ..]);
+        if is_amid_groups && (is_amid_row || group.has_bare_line()) {
             return false;
         }
         let has_begun = self.count >= TELLING_DIGITS_MIN as u64;
-        let is_separator =
-            |at: usize| at > 0 && (group.gap().0 == b"." || self.pattern.separates(TextGap(b".")));
+        let is_separator = || group.gap().0 == b"." || self.pattern.separates(TextGap(b"."));
         // Without an integer part, the first decimals in the next line of the layout are a misplaced line.
-        let is_next_line = group.gap().is_plain()
-            && !group.gap().skips_lines()
-            && self.pattern.aligns(group.gap())
-            && self.has_width(group)
-            && self.count <= PAGE_LINE_DIGITS_MAX as u64;
-        let is_new = |it: &NumberOpening| {
-            it.at > 0 || has_begun && (!is_next_line || it.recognised.is_some_and(|it| it.has_integer_part))
+        let is_next_line = || {
+            group.gap().is_plain()
+                && !group.gap().skips_lines()
+                && self.pattern.aligns(group.gap())
+                && self.has_width(group)
+                && self.count <= PAGE_LINE_DIGITS_MAX as u64
         };
-        let opens = opening_at(self.text, group, self.likeness)
-            .is_some_and(|it| is_new(&it) && (it.is_known || !is_separator(it.at)));
+        let is_new = |it: OpeningAhead| it.has_lead || has_begun && (it.has_integer_part || !is_next_line());
+        let opening = self.cache.opening_at(self.cursor, group, self.likeness);
+        let opens = opening.is_some_and(|it| is_new(it) && (it.is_known || !it.has_lead || !is_separator()));
         opens || has_begun && !self.is_drawn(group) && self.is_spot_check(group)
     }
 
@@ -119,17 +116,19 @@ impl<'t> StepSearch<'t> {
         }
         let start = group.start - group.gap_before().last_line().0.len();
         let has_width = group.width() == self.pattern.width;
-        if has_width && self.pattern.separates(group.gap())
-            || !matches!(self.line_count(start), LineCount::None)
-        {
+        if has_width && self.separates(group.gap()) {
             return false;
         }
         let has_only_blanks = group.gap().is_plain() && group.has_bare_line();
         if has_only_blanks
             && (!group.gap().skips_lines()
                 && (self.pattern.digits_above > 0 || self.count < ROW_DIGITS_MIN as u64)
-                || group.onward_in_line().count() > 3)
+                || group.onward_in_line().nth(3).is_some())
         {
+            return false;
+        }
+        let spots = self.cache.spots_in(self.cursor, start..group.end + group.rest_of_line().0.len());
+        if matches!(spots, [None, None]) || !matches!(self.line_count(start), LineCount::None) {
             return false;
         }
         // A group of a row is no place.
@@ -138,12 +137,10 @@ impl<'t> StepSearch<'t> {
         if is_in_row && self.pattern.aligns(group.gap()) && group.gap().joins_literals() {
             return false;
         }
-        let is_all_row =
-            is_in_row && group.onward_in_line().skip(1).all(|it| self.pattern.separates(it.gap_before()));
+        let is_all_row = is_in_row && group.later_in_line().all(|it| self.pattern.separates(it.gap_before()));
         let keeps_row =
             |(_, digits): &(u64, u64)| !is_in_row || !is_all_row && *digits == group.row_digits() as u64;
-        let line = DigitLine::alone(&self.text[start..group.end + group.rest_of_line().0.len()]);
-        let spots: Vec<_> = table::spots_in(&line).filter(keeps_row).collect();
+        let spots = spots.map(|spot| spot.filter(keeps_row));
         let may_be_line = |digits: u64| {
             self.pattern.latest_aside.is_some()
                 || digits >= LONG_RUN_DIGITS as u64 && digits == self.pattern.line_digits as u64
@@ -152,6 +149,6 @@ impl<'t> StepSearch<'t> {
             |&(place, digits): &(u64, u64)| place >= digits && (place > self.count || !may_be_line(digits));
         let is_next =
             |&(place, digits): &(u64, u64)| self.counts(place, digits) && (may_be_line(digits) || has_width);
-        spots.iter().any(is_elsewhere) && !spots.iter().any(is_next)
+        spots.iter().flatten().any(is_elsewhere) && !spots.iter().flatten().any(is_next)
     }
 }

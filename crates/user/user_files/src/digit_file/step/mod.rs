@@ -11,10 +11,14 @@
 mod apart;
 mod counts;
 mod ends;
+mod gaps;
+pub(super) mod outlook;
 
+use gaps::GapFindings;
 use job::claims::Radix;
 
 use super::{
+    cache::groups::GroupCache,
     characters::{GROUP_DIGITS_MIN, LONG_RUN_DIGITS},
     first_digits,
     gap::TextGap,
@@ -22,12 +26,13 @@ use super::{
     likeness::Likeness,
     lines::TextCursor,
     numbers::NumberSink,
-    opening::{self, BareDigits, NumberOpening},
     pattern::RunPattern,
 };
 
 /// The most groups that are examined for one step.
 const GROUPS_MAX: usize = 64;
+/// A step no longer tries to end early once this many groups have not settled it.
+const EARLY_GROUPS_MAX: usize = 4;
 /// The most text that is examined for one step.
 pub(super) const GAP_BYTES_MAX: usize = 1 << 16;
 /// Fewer digits may be a year, a page or a count.
@@ -83,6 +88,9 @@ impl GroupAhead<'_> {
 
 /// Looks at the text behind the latest digit.
 pub(super) struct StepSearch<'t> {
+    cursor: &'t TextCursor<'t>,
+    cache: &'t GroupCache,
+    gaps: GapFindings,
     text: &'t [u8],
     offset: u64,
     is_cut: bool,
@@ -93,24 +101,17 @@ pub(super) struct StepSearch<'t> {
     count: u64,
 }
 
-/// Returns the number that begins with a group, or with the point before it.
-pub(super) fn opening_at(text: &[u8], group: DigitGroup<'_>, likeness: &Likeness) -> Option<NumberOpening> {
-    let has_bare_point = matches!(group.gap_before().0, [.., before, b'.'] if *before != b'.');
-    // Without a point, a number does not begin in the midst of a row.
-    let has_point = has_bare_point || matches!(group.rest().trim_ascii_start(), [b'.' | b',' | b'{', ..]);
-    if !has_point && group.gap_before().0 == b" " && group.width() < LONG_RUN_DIGITS {
-        return None;
-    }
-    opening::at_start(&text[group.start - usize::from(has_bare_point)..], likeness, BareDigits::All)
-}
-
 impl<'t> StepSearch<'t> {
     pub(super) fn new(
         cursor: &'t TextCursor<'_>,
         sink: &'t NumberSink<'_, '_>,
         pattern: &'t RunPattern,
+        cache: &'t GroupCache,
     ) -> Self {
         Self {
+            cursor,
+            cache,
+            gaps: GapFindings::default(),
             text: cursor.rest(),
             offset: cursor.offset,
             is_cut: cursor.source.is_cut_short(),
@@ -127,6 +128,8 @@ impl<'t> StepSearch<'t> {
         let mut number_offset = self.pattern.number_offset;
         let mut is_joined = false;
         let mut few = Vec::new();
+        let mut are_few_aside = true;
+        let mut unsettled = 0;
         let mut counts = Vec::new();
         for (index, group) in DigitGroup::all(self.text, self.radix).enumerate() {
             if group.start > GAP_BYTES_MAX && few.is_empty() {
@@ -135,7 +138,22 @@ impl<'t> StepSearch<'t> {
             if index == GROUPS_MAX || group.start > GAP_BYTES_MAX {
                 return self.end(&few, &counts, None);
             }
-            if group.gap_before().ends_line() {
+            let begins_line = group.gap_before().ends_line();
+            let may_end_early = || begins_line || !group.gap().ends_line();
+            if (1..EARLY_GROUPS_MAX).contains(&index)
+                && first_decimals.is_none()
+                && may_end_early()
+                && self.skips_all_from(group)
+            {
+                return self.end(&few, &counts, None);
+            }
+            if few.len() > unsettled && may_end_early() {
+                if unsettled < EARLY_GROUPS_MAX && self.is_settled(&few, group, are_few_aside) {
+                    return self.end(&few, &counts, None);
+                }
+                unsettled = few.len();
+            }
+            if begins_line {
                 let Some(digits) = self.digits_of_line(group) else { return self.end(&few, &counts, None) };
                 digits_start = digits_start.max(digits.start);
                 number_offset = (digits.end < usize::MAX).then(|| self.offset + digits.end as u64);
@@ -166,9 +184,7 @@ impl<'t> StepSearch<'t> {
             if self.ends_before(group) {
                 return self.end(&few, &counts, Some(group));
             }
-            let may_be_aside =
-                |it: &GroupAhead<'_>| it.group.is_alone_in_line() && it.group.width() <= GROUP_DIGITS_MIN;
-            if self.is_in_ragged_text(group) || self.is_piece(ahead) && few.iter().all(may_be_aside) {
+            if self.is_in_ragged_text(group) || are_few_aside && self.is_piece(ahead) {
                 return self.interruption().unwrap_or(ahead.step(false, true));
             }
             let was_joined = std::mem::replace(&mut is_joined, self.is_joined_to_next(group));
@@ -183,6 +199,8 @@ impl<'t> StepSearch<'t> {
                 return self.interruption().unwrap_or(ahead.step(self.is_row(group), !few.is_empty()));
             }
             if !self.is_row(group) {
+                are_few_aside =
+                    are_few_aside && group.width() <= GROUP_DIGITS_MIN && group.is_alone_in_line();
                 few.push(ahead);
             } else if self.continues_with(group) {
                 return self.interruption().unwrap_or_else(|| self.step_to_row(&few, ahead));
@@ -220,10 +238,27 @@ impl<'t> StepSearch<'t> {
             let counts = counts.iter().filter(|it| self.may_be_no_count(it.group, few.is_empty()));
             let candidates =
                 few.iter().chain(counts).filter(|it| !is_label(it.group) && self.may_be_last(it.group));
-            candidates.min_by_key(|it| self.distance(it.group)).map_or(RunStep::End, |last| {
+            self.nearest(candidates.copied()).map_or(RunStep::End, |last| {
                 last.step(self.is_whole(last.group), self.count > 1 && !self.ends_layout(last.group))
             })
         })
+    }
+
+    /// Returns the first of the groups with the least distance.
+    fn nearest(&self, groups: impl Iterator<Item = GroupAhead<'t>>) -> Option<GroupAhead<'t>> {
+        let mut nearest = None;
+        let mut least = usize::MAX;
+        for ahead in groups {
+            let distance = self.distance(ahead.group);
+            if distance == 0 {
+                return Some(ahead);
+            }
+            if distance < least {
+                nearest = Some(ahead);
+                least = distance;
+            }
+        }
+        nearest
     }
 
     fn step_to_row(&self, few: &[GroupAhead<'t>], row: GroupAhead<'t>) -> RunStep {
@@ -234,12 +269,11 @@ impl<'t> StepSearch<'t> {
             return part.step(self.is_whole(part.group), has_decimals);
         }
         let gap = row.group.gap();
-        let is_long = row.group.row_digits() >= LONG_RUN_DIGITS;
+        let is_long = row.group.has_row_of(LONG_RUN_DIGITS);
         let is_next_line = is_long
             && !self.pattern.has_numbers_in_margin()
             && (!gap.skips_lines() || self.has_width(row.group));
-        let is_sure =
-            gap.is_plain() && (!gap.ends_line() || is_next_line) || is_long && self.pattern.separates(gap);
+        let is_sure = gap.is_plain() && (!gap.ends_line() || is_next_line) || is_long && self.separates(gap);
         row.step(has_decimals || !gap.is_plain(), !is_sure && (has_decimals || !few.is_empty()))
     }
 
@@ -260,32 +294,40 @@ impl<'t> StepSearch<'t> {
             }
         };
         group.width() == width
-            && self.pattern.separates(group.gap())
+            && self.separates(group.gap())
             && is_in_place()
             && (width >= LONG_RUN_DIGITS || !self.is_joined_to_next(group))
             && !(group.rest().starts_with(b".") && self.begins_other(group))
     }
 
     fn is_in_layout(&self, gap: TextGap<'_>) -> bool {
-        self.pattern.separates(gap) && (!gap.ends_line() || self.pattern.aligns(gap))
+        self.separates(gap) && (!gap.ends_line() || self.pattern.aligns(gap))
     }
 
     fn has_width(&self, group: DigitGroup<'t>) -> bool {
-        let is_second_line = self.pattern.digits_above == 0 && group.width() > ROW_DIGITS_MIN;
-        let slack = if group.width() >= LONG_RUN_DIGITS || is_second_line { SLACK_DIGITS } else { 0 };
-        group.width().abs_diff(self.pattern.width) <= slack
+        self.is_usual_width(group.width())
+    }
+
+    fn is_usual_width(&self, width: usize) -> bool {
+        let is_second_line = self.pattern.digits_above == 0 && width > ROW_DIGITS_MIN;
+        let slack = if width >= LONG_RUN_DIGITS || is_second_line { SLACK_DIGITS } else { 0 };
+        width.abs_diff(self.pattern.width) <= slack
+    }
+
+    /// How many digits make a row, in groups of this width.
+    fn row_digits_min(&self, width: usize) -> usize {
+        if self.is_usual_width(width) { ROW_DIGITS_MIN } else { LONG_RUN_DIGITS }
     }
 
     fn is_row(&self, group: DigitGroup<'t>) -> bool {
-        let digits_min = if self.has_width(group) { ROW_DIGITS_MIN } else { LONG_RUN_DIGITS };
-        group.width() >= digits_min || group.row_digits() >= digits_min
+        group.has_row_of(self.row_digits_min(group.width()))
     }
 
     /// Whether a row belongs to the number. The more text precedes it, the more it must resemble the rows so far.
     fn continues_with(&self, row: DigitGroup<'t>) -> bool {
         let gap = row.gap();
         let is_like = self.has_width(row);
-        if self.pattern.separates(gap)
+        if self.separates(gap)
             || gap.is_plain() && (is_like || row.width() >= GROUP_DIGITS_MIN || !gap.has_any(b",\t"))
         {
             return true;
@@ -295,7 +337,7 @@ impl<'t> StepSearch<'t> {
         if is_other_value {
             return false;
         }
-        if !gap.has_letters() && !gap.first_line().0.ends_with(b";") || gap.joins_literals() {
+        if !self.has_letters(gap) && !gap.first_line().0.ends_with(b";") || gap.joins_literals() {
             let is_first_group_split =
                 self.count < ROW_DIGITS_MIN as u64 && matches!(gap.0, [b'*' | b'\\' | b'}' | b' ', ..]);
             return is_like || row.width() >= GROUP_DIGITS_MIN || is_first_group_split;
