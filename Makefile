@@ -5,46 +5,44 @@
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 RELEASE := $(TARGET)/release
-DEMO := $(TARGET)/demo
+DEBUG := $(TARGET)/debug
 PEERS := $(TARGET)/bench-peers
 ARB := $(TARGET)/arb
 # The executables look for it at ../lib/quorate/python from their own folder.
 PYTHON_RUNTIME := $(TARGET)/lib/quorate/python
-EXECUTABLES := --bin coordinator --bin worker --bin quorate-gateway --bin quorate-sandbox
+EXECUTABLES := --bins $(addprefix --package quorate-,coordinator worker gateway sandbox)
 
 # Links this machine's GMP and MPFR if they are new enough. `SYSTEM_GMP=no` builds the bundled ones and links them statically.
 GMP = $(if $(filter no,$(SYSTEM_GMP)),,$$(scripts/system-gmp && echo --features quorate-coordinator/system-gmp))
 
-# A GPU test that finds no adapter fails; `QUORATE_GPU_TESTS=skip make test` skips it.
-export QUORATE_GPU_TESTS ?= require
-
-# Property tests try the same cases in every run, unless `SEED=N` asks for others.
-export PROPTEST_RNG_SEED := $(or $(SEED),1)
-
-# Half the room on disk. `make quick` is for those who change a line and test again.
-export CARGO_INCREMENTAL ?= 0
+# `SEED=N` replaces the seed of .cargo/config.toml.
+ifdef SEED
+export PROPTEST_RNG_SEED := $(SEED)
+endif
 
 .DEFAULT_GOAL := help
 
-.PHONY: help demo page quick test test-long test-platforms check build packages test-packages bench bench-peers clean format-check clippy doc optional-checks python \
+.PHONY: help demo page quick test ci remaining-tests test-long test-platforms check build packages test-packages bench bench-peers clean format-check clippy doc optional-checks python \
 	javascript browser test-programs python-runtime test-runtime bench-python bench-shards bench-analysis manual
 
 help: ## list these commands
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1	\2/p' Makefile | expand -t 24
 
+# With the second package, `make test` can use what this builds. Without `worker`, it needs no wgpu.
 demo: ## a million digits of pi, agreed on by an embedded cluster of three workers
 	@scripts/setup build
-	$(CARGO) build --profile demo --locked --package quorate-coordinator $(GMP)
-	$(DEMO)/coordinator submit --embedded jobs/pi-digits.toml
+	$(CARGO) build --locked --bin coordinator --package quorate-coordinator --package quorate-features $(GMP)
+	$(DEBUG)/coordinator submit --embedded jobs/pi-digits.toml
 
 page: ## a cluster of three workers and a liar on this machine, and the page that shows them at work
 	@scripts/setup build
-	$(CARGO) build --profile demo --locked $(EXECUTABLES) $(GMP)
-	@scripts/page $(DEMO) $(DEMO)/page
+	$(CARGO) build --locked --workspace --bins $(GMP)
+	@scripts/page $(DEBUG) $(DEBUG)/page
 
+# `--workspace` gives the features of a plain `cargo build --release`, so that both share one build.
 build: ## the executables, optimised: coordinator, worker, quorate-gateway and quorate-sandbox in target/release
 	@scripts/setup build
-	$(CARGO) build --release --locked $(EXECUTABLES) $(GMP)
+	$(CARGO) build --release --locked --workspace --bins $(GMP)
 
 BUILD_PYTHON_RUNTIME := PYTHONPATH=sandbox/python python3 -B -m recipe $(PYTHON_RUNTIME)
 
@@ -77,35 +75,40 @@ test-packages: packages ## try the wheel, and (as root) the Debian package, the 
 WITH_LINTS := RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/scripts/rustc-with-lints"
 TEST_WHEELS := $(TARGET)/test-wheels
 # Python must be allowed to fill its cache, or each test would compile the standard library anew.
-TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" \
+TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/ci" \
 	PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
 	QUORATE_CODE_CACHE="$(abspath $(TARGET))/tmp/code-cache" \
 	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src:$(CURDIR)/examples/tests"
 RUN_TESTS := $(TEST_ENVIRONMENT) python3 scripts/run_tests.py \
 	--python tests/browser tests/manual clients/python/tests sandbox/python/tests examples/*/tests
 # Compiles the runtime to machine code before the tests compete for the processor. If that fails, they say why.
-COMPILE_PYTHON_RUNTIME := $(TEST_ENVIRONMENT) $(TARGET)/debug/worker compute sandbox/python/tests/nothing.py >/dev/null 2>&1
+COMPILE_PYTHON_RUNTIME := $(TEST_ENVIRONMENT) $(TARGET)/ci/worker compute sandbox/python/tests/nothing.py >/dev/null 2>&1
 
-# The Python runtime is built beside the Rust code, and examples in the documentation run beside the other tests.
-test: ## what CI runs: the checks, then every test
+PROFILE := dev
+
+test: ## `cargo test`, which needs only the compiler, and a job on a GPU if there is an adapter
 	@scripts/setup test
-	@$(MAKE) --no-print-directory test-runtime & runtime=$$!; \
-		$(MAKE) --no-print-directory format-check optional-checks python javascript test-programs; status=$$?; \
-		wait $$runtime || status=1; \
-		exit $$status
-	@$(WITH_LINTS) $(CARGO) test --workspace --doc --locked $(GMP) >$(TARGET)/doc-tests.log 2>&1 & examples=$$!; \
-		$(COMPILE_PYTHON_RUNTIME); \
-		$(RUN_TESTS) --rust $(TARGET)/test-programs.json --skipped-checks $(TARGET)/skipped-checks; status=$$?; \
-		wait $$examples || { cat $(TARGET)/doc-tests.log; status=1; }; \
-		exit $$status
+	@CARGO="$(CARGO)" scripts/test $(PROFILE) --locked $(GMP)
+
+ci: ## the gate of a landing: `make test`, the lints, and all other tests except the long ones
+	@.ci/run
+
+# The last step of .ci/run.
+remaining-tests:
+	@$(COMPILE_PYTHON_RUNTIME) || true
+	@$(RUN_TESTS) --rust $(TARGET)/test-programs.json --workspace . --passed $(TARGET)/test.log --skipped-checks $(TARGET)/skipped-checks
+
+LIST_PROGRAMS := --message-format=json-render-diagnostics
+QUICK_BUILD = $(CARGO) build --profile quick --package quorate-$(subst _,-,$(PART)) $(LIST_PROGRAMS)
+HAS_NAMED_TESTS = $(shell grep -lsxF '[[test]]' $(PART)/Cargo.toml crates/*/$(PART)/Cargo.toml)
 
 # The end-to-end tests start the executables.
 quick: ## the tests of one crate, built incrementally: make quick PART=digits [ONLY=part_of_a_name]
 	@[ -n "$(PART)" ] || { echo "give PART=NAME, one of: $(notdir $(wildcard crates/*/*)) worker coordinator gateway sandbox fuzz tests" >&2; exit 2; }
 	@mkdir -p $(TARGET)/quick
-	$(if $(filter tests,$(PART)),CARGO_INCREMENTAL=1 $(CARGO) build --profile quick $(EXECUTABLES))
-	CARGO_INCREMENTAL=1 $(CARGO) build --profile quick --package quorate-$(subst _,-,$(PART)) --tests \
-		--message-format=json-render-diagnostics >$(TARGET)/quick/$(PART).json
+	$(if $(filter tests,$(PART)),$(CARGO) build --profile quick $(EXECUTABLES))
+	$(QUICK_BUILD) --tests >$(TARGET)/quick/$(PART).json
+	$(if $(HAS_NAMED_TESTS),$(QUICK_BUILD) --test '*' >>$(TARGET)/quick/$(PART).json)
 	@python3 scripts/run_tests.py --rust $(TARGET)/quick/$(PART).json --only '$(ONLY)' --slowest 3
 
 # The tests that compare a generated page with the code write that page instead.
@@ -113,10 +116,11 @@ manual: test-programs ## write the generated pages anew: the reference of comman
 	@QUORATE_WRITE_PAGES=1 python3 scripts/run_tests.py --rust $(TARGET)/test-programs.json --only matches_the_code --slowest 0
 
 # One build runs clippy and rustdoc, and makes the tests and the executables that the end-to-end tests start.
+# `--test '*'` omits the unit tests, `--tests` omits the programs with `test = false`, and Cargo heeds only one of them.
 test-programs:
 	@mkdir -p $(TARGET)
-	$(WITH_LINTS) $(CARGO) build --workspace --bins --tests --bench '*' --locked $(GMP) \
-		--message-format=json-render-diagnostics >$(TARGET)/test-programs.json
+	$(WITH_LINTS) $(CARGO) build --profile ci --workspace --bins --test '*' --bench '*' --locked $(GMP) $(LIST_PROGRAMS) >$(TARGET)/test-programs.json
+	$(WITH_LINTS) $(CARGO) build --profile ci --workspace --tests --examples --locked $(GMP) $(LIST_PROGRAMS) >>$(TARGET)/test-programs.json
 
 # Where clang cannot build the runtime, the tests of Python jobs are skipped.
 test-runtime: $(TEST_WHEELS)/downloaded
@@ -126,13 +130,13 @@ $(TEST_WHEELS)/downloaded: sandbox/python/tests/wheels.txt
 	$(TARGET)/python-tools/bin/python -m pip download --quiet --disable-pip-version-check --no-deps --dest $(@D) --requirement $<
 	@touch $@
 
-# They start the executables that `make test` has built.
-browser: ## of these tests, those in Python: the page in headless Chromium, the dashboard, the client, Python jobs, and the examples
+# They start the executables that `make ci` has built.
+browser: ## the tests in Python: the page in headless Chromium, the dashboard, the client, Python jobs, and the examples
 	$(RUN_TESTS)
 
 # Those marked #[ignore = "long: …"] and those of the examples with real weights, with a line for each, and a summary.
-test-long: ## the tests that take minutes, and the properties with a new seed
-	@scripts/setup test
+test-long: ## the tests that take minutes, and many more random cases with a new seed
+	@scripts/setup ci
 	@scripts/setup tint
 	@scripts/setup pari
 	@scripts/setup drivers || true
@@ -140,7 +144,7 @@ test-long: ## the tests that take minutes, and the properties with a new seed
 	@CARGO="$(CARGO)" ARB_PYTHON="$(abspath $(ARB))/venv/bin/python" $(TEST_ENVIRONMENT) scripts/test-long
 
 test-platforms: ## on x86 Debian: type-check for Apple Silicon, and run the arithmetic and a worker for ARM Linux under qemu
-	@scripts/setup test
+	@scripts/setup ci
 	@scripts/setup platforms
 	@$(MAKE) --no-print-directory test-programs
 	@$(TEST_ENVIRONMENT) scripts/test-platforms
@@ -152,8 +156,10 @@ format-check:
 
 LINTS = $$(scripts/lints-are-errors && echo -Dwarnings || echo --cap-lints=warn)
 
+# `--all-targets` omits the programs with `test = false`.
 clippy:
 	$(CARGO) clippy --workspace --all-targets --locked $(GMP) -- $(LINTS)
+	$(CARGO) clippy --workspace --test '*' --locked $(GMP) -- $(LINTS)
 
 doc:
 	RUSTDOCFLAGS="$(LINTS)" $(CARGO) doc --workspace --no-deps --locked $(GMP)

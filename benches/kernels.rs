@@ -1,7 +1,7 @@
 //! Compiles every GPU kernel in both variants for AMD cards that the machine need not have, and prints what
 //! Mesa's RADV reports: instructions, registers, spills, waves that share a unit, and estimated cycles.
 //!
-//! `cargo bench --bench kernels -- [--family NAME]... [--kernel PART-OF-NAME]`
+//! `cargo bench -p quorate-benches --bench kernels -- [--family NAME]... [--kernel PART-OF-NAME]`
 //!
 //! The cycles are a compiler's estimates, not measurements. RADV weights each loop and each branch by a fixed
 //! factor, so they compare the variants of one kernel, but not two kernels or two shapes of control flow.

@@ -1,7 +1,10 @@
-"""Runs the tests of all Rust test programs and Python folders side by side, and lists the skipped and the slowest.
+"""Runs the tests of Rust test programs and Python folders side by side, and lists the skipped and the slowest.
 
-`cargo test` runs one program after the other, so the processor idles while cluster tests wait. Here all tests share one
-pool of processes.
+`cargo test` runs one program after the other, so the processor idles while cluster tests wait. Here the tests share pools
+of processes. The tests that depend on a cluster's timers run last, so that no computation starves a heartbeat. Each process
+has a session of its own, so that no signal to its group reaches another test.
+
+An ignored Rust test runs too, unless its reason begins with `long:`.
 
 A Rust test that cannot run prints `SKIPPED: REASON` and returns. With QUORATE_STRICT=1 a skip fails the run, unless
 .ci/expected-skips lists its reason.
@@ -10,14 +13,17 @@ A Rust test that cannot run prints `SKIPPED: REASON` and returns. With QUORATE_S
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
 import threading
 import time
+import tomllib
 import unittest
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
@@ -27,10 +33,20 @@ from pathlib import Path
 # Test programs whose tests share an expensive fixture (kernels, parsed sources, a verifier), and so share a process.
 ONE_PROCESS = {"kernels", "house", "certificate"}
 # Suites with long tests start first, in this order, so that none of them runs alone at the end.
-LONG_SUITES = ["kernels", "simulation", "end_to_end", "house", "certificate", "group", "python", "coordinator", "job"]
-# Cluster tests wait most of the time.
-PROCESSES_PER_CORE = 3
-LONG_PROCESSES_PER_CORE = 2
+LONG_SUITES = ["kernels", "simulation", "certificate", "house", "python", "end_to_end"]
+# The Rust test programs, and the modules of other suites, whose tests depend on the timers of a cluster.
+TIMED_SUITES = {"members", "server", "sockets"}
+TIMED_MODULES = {
+    "end_to_end": [
+        "addresses", "agreed", "failures", "groups", "histories", "hosts", "key_changes", "locks", "lost_files",
+        "maintenance", "outages", "partitions", "peer_links", "peer_plans", "peer_roles", "peer_views", "peers",
+        "reconnects", "recovery", "scheduled", "shard_histories", "shards", "slow_links", "tcp", "values", "ways_in",
+    ],
+    "python": ["test_changes", "test_locks", "test_outage", "test_participants", "test_peers", "test_shards"],
+}
+PROCESSES_PER_CORE = 2
+# Timed tests wait most of the time.
+TIMED_PROCESSES_PER_CORE = 3
 # A process that runs longer is taken to hang, and killed.
 TIMEOUT_S = 30 * 60
 LONG_TIMEOUT_S = 4 * 60 * 60
@@ -40,9 +56,26 @@ UNITTEST_RAN_NOTHING = 5
 
 RUST_RESULT = re.compile(r"test (\S+)(?: - should panic)? \.\.\. ")
 RUST_FAILURE = re.compile(RUST_RESULT.pattern + "FAILED")
+RUST_PASS = re.compile(RUST_RESULT.pattern + "ok$", re.MULTILINE)
+RUST_LONG_TEST = re.compile(RUST_RESULT.pattern + "ignored, long:")
+CARGO_PROGRAM = re.compile(r"^ +Running .*/([^/\n]+)\)$", re.MULTILINE)
 RUST_OUTPUT = re.compile(r"^---- (\S+) stdout ----$", re.MULTILINE)
 SKIP = re.compile(r"SKIPPED: (.*)|(?:^|\.\.\. )skipped ['\"](.*)['\"]$", re.MULTILINE)
-EXPECTED_SKIPS = Path(__file__).resolve().parents[1] / ".ci" / "expected-skips"
+ROOT = Path(__file__).resolve().parents[1]
+EXPECTED_SKIPS = ROOT / ".ci" / "expected-skips"
+
+#: The process groups of the running tests.
+running_groups: set[int] = set()
+
+
+@dataclass(frozen=True)
+class RustProgram:
+    """A test program that Cargo has built."""
+
+    suite: str
+    executable: Path
+    source: Path
+    manifest: Path
 
 
 @dataclass(frozen=True)
@@ -54,6 +87,10 @@ class Batch:
     command: list[str]
     folder: Path
     timeout_s: int = TIMEOUT_S
+
+    def is_timed(self) -> bool:
+        module = re.split("[:.]", self.tests[0])[0]
+        return self.suite in TIMED_SUITES or module in TIMED_MODULES.get(self.suite, [])
 
 
 @dataclass(frozen=True)
@@ -71,28 +108,69 @@ class Result:
     failed_tests: list[str]
 
 
-def listed_tests(program: list[str], *flags: str) -> list[str]:
-    listing = subprocess.run([*program, "--list", *flags], check=True, stdout=subprocess.PIPE, text=True).stdout
-    return [line.removesuffix(": test") for line in listing.splitlines() if line.endswith(": test")]
+def output_of(*command: str | Path) -> str:
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def rust_batches(cargo_messages: Path, emulator: list[str], name_part: str, is_long: bool) -> Iterator[Batch]:
-    """Yields the tests that are not marked `#[ignore]`. A long run has the marked ones, and all of a package with properties."""
+def built_programs(cargo_messages: Path) -> list[RustProgram]:
+    programs = []
     for message in map(json.loads, cargo_messages.read_text(encoding="utf-8").splitlines()):
         if not message.get("executable") or not message["profile"]["test"] or "bench" in message["target"]["kind"]:
             continue
-        program = [*emulator, message["executable"]]
-        command = [*program, "--test-threads=1", "--show-output", "--include-ignored", "--exact"]
-        suite = message["target"]["name"]
-        manifest = Path(message["manifest_path"])
-        ignored = listed_tests(program, "--ignored", name_part)
-        if is_long:
-            yield from (Batch(suite, [test], [*command, test], manifest.parent, LONG_TIMEOUT_S) for test in ignored)
-            if "proptest" not in manifest.read_text(encoding="utf-8"):
-                continue
-        tests = [test for test in listed_tests(program, name_part) if test not in ignored]
-        for names in [tests] if tests and suite in ONE_PROCESS else [[test] for test in tests]:
-            yield Batch(suite, names, [*command, *names], manifest.parent)
+        program = RustProgram(
+            suite=message["target"]["name"],
+            executable=Path(message["executable"]),
+            source=Path(message["target"]["src_path"]),
+            manifest=Path(message["manifest_path"]),
+        )
+        if program not in programs:
+            programs.append(program)
+    return programs
+
+
+def require_all_programs(workspace: Path, programs: list[RustProgram]) -> None:
+    cargo = os.environ.get("CARGO", "cargo")
+    metadata = output_of(cargo, "metadata", "--no-deps", "--format-version=1", "--manifest-path", workspace / "Cargo.toml")
+    targets = [target for package in json.loads(metadata)["packages"] for target in package["targets"]]
+    sources = {Path(target["src_path"]) for target in targets if target["test"] or "test" in target["kind"]}
+    if missing := sources - {program.source for program in programs}:
+        sys.exit(f"these test programs were not built: {', '.join(sorted(map(str, missing)))}")
+
+
+def passed_tests(cargo_log: Path) -> dict[str, set[str]]:
+    """Returns the tests that have passed in an output of `cargo test`, by the file name of their program."""
+    passed: dict[str, set[str]] = {}
+    parts = CARGO_PROGRAM.split(cargo_log.read_text(encoding="utf-8", errors="replace"))
+    for program, output in zip(parts[1::2], parts[2::2]):
+        # Cargo prints `ok` for a skip too.
+        if not SKIP.search(output):
+            passed.setdefault(program, set()).update(RUST_PASS.findall(output))
+    return passed
+
+
+def listed_tests(start: list[str], *flags: str) -> list[str]:
+    listing = output_of(*start, "--list", *flags)
+    return [line.removesuffix(": test") for line in listing.splitlines() if line.endswith(": test")]
+
+
+def long_tests(start: list[str], name_part: str) -> list[str]:
+    ignored = listed_tests(start, "--ignored", name_part)
+    # A listing has no reasons. This run prints them, and starts no test.
+    return RUST_LONG_TEST.findall(output_of(*start, "--exact", *ignored)) if ignored else []
+
+
+def rust_batches(program: RustProgram, passed: set[str], arguments: argparse.Namespace) -> Iterator[Batch]:
+    """Yields the tests that are not long. A long run has the long ones, and all of a package with random tests."""
+    start = [*arguments.emulator, str(program.executable)]
+    command = [*start, "--test-threads=1", "--show-output", "--include-ignored", "--exact"]
+    long = long_tests(start, arguments.only)
+    others = [test for test in listed_tests(start, arguments.only) if test not in long and test not in passed]
+    groups = [[test] for test in long] if arguments.long else []
+    if others and (not arguments.long or "test_scale" in program.manifest.read_text(encoding="utf-8")):
+        groups += [others] if program.suite in ONE_PROCESS else [[test] for test in others]
+    timeout_s = LONG_TIMEOUT_S if arguments.long else TIMEOUT_S
+    for tests in groups:
+        yield Batch(program.suite, tests, [*command, *tests], program.manifest.parent, timeout_s)
 
 
 def python_names(tests: unittest.TestSuite | unittest.TestCase) -> list[str]:
@@ -125,6 +203,24 @@ def failures_in(output: str, tests: list[str]) -> list[str]:
     return [test for test in tests if test in named] or tests
 
 
+def kill_group(group: int) -> None:
+    # On macOS, a group of dead processes gives the second error.
+    with contextlib.suppress(ProcessLookupError, PermissionError):
+        os.killpg(group, signal.SIGKILL)
+
+
+def handle_signals() -> None:
+    """Makes a signal end the run in order, unless it is ignored, as in a background job.
+
+    A test would inherit an ignored signal. It does not inherit a handler that does nothing.
+    """
+    for number in [signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM]:
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, lambda *_: None)
+        else:
+            signal.signal(number, lambda received, _: sys.exit(128 + received))
+
+
 def run(batch: Batch) -> Result:
     lines: list[str] = []
     seconds: dict[str, float] = {}
@@ -139,8 +235,10 @@ def run(batch: Batch) -> Result:
             stderr=errors,
             text=True,
             errors="replace",
+            start_new_session=True,
         ) as process:
-            watchdog = threading.Timer(batch.timeout_s, process.kill)
+            running_groups.add(process.pid)
+            watchdog = threading.Timer(batch.timeout_s, kill_group, [process.pid])
             watchdog.start()
             for line in process.stdout or ():
                 lines.append(line)
@@ -148,6 +246,7 @@ def run(batch: Batch) -> Result:
                     seconds[ended[1]] = time.monotonic() - start - sum(seconds.values())
             _, status, usage = os.wait4(process.pid, 0)
             process.returncode = os.waitstatus_to_exitcode(status)
+        running_groups.discard(process.pid)
         watchdog.cancel()
         errors.seek(0)
         lines.extend(errors)
@@ -188,8 +287,10 @@ def run_all(batches: list[Batch], processes_per_core: int) -> list[Result]:
             results.append(ended.result())
             print_result(results[-1])
     finally:
-        # After Ctrl-C no further test starts.
-        pool.shutdown(cancel_futures=True)
+        # After Ctrl-C no further test starts. The running ones are in other sessions, which the signal has not reached.
+        pool.shutdown(wait=False, cancel_futures=True)
+        for group in running_groups.copy():
+            kill_group(group)
     return results
 
 
@@ -205,41 +306,59 @@ def is_expected(reason: str) -> bool:
     return any(line in reason for line in lines if line and not line.startswith("#"))
 
 
-def summarise(results: list[Result], skipped_checks: list[str]) -> bool:
+def summarise(results: list[Result], passed_earlier: int, skipped_checks: list[str]) -> bool:
     """Repeats the failures, and prints the skips and the counts. Returns whether the run has succeeded."""
     failures = [result for result in results if result.exit_code]
     for result in failures:
         print_failure(result)
     skips = [f"{result.batch.suite} {test}: {reason}" for result in results for test, reason in result.skips.items()]
     failed = sum(len(result.failed_tests) for result in failures)
-    passed = sum(len(result.batch.tests) for result in results) - failed - len(skips)
+    passed = passed_earlier + sum(len(result.batch.tests) for result in results) - failed - len(skips)
     skips += skipped_checks
     unexpected = [skip for skip in skips if os.environ.get("QUORATE_STRICT") == "1" and not is_expected(skip)]
     print()
     for skip in sorted(skips):
         print(f"{'UNEXPECTEDLY ' if skip in unexpected else ''}SKIPPED: {skip}")
-    print(f"{passed} passed, {failed} failed, {len(skips)} skipped; seed {os.environ.get('PROPTEST_RNG_SEED', 'not fixed')}")
+    print(f"seed {os.environ['PROPTEST_RNG_SEED']}")
+    print(f"{passed} passed, {failed} failed, {len(skips)} skipped")
     return not failures and not unexpected
+
+
+def set_variables_of_cargo() -> None:
+    """Gives the tests the variables that they have under `cargo test`, such as the seed."""
+    settings = tomllib.loads((ROOT / ".cargo" / "config.toml").read_text(encoding="utf-8"))
+    for name, value in settings["env"].items():
+        os.environ.setdefault(name, value)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rust", type=Path, help="the output of `cargo build --tests --message-format=json`")
+    parser.add_argument("--workspace", type=Path, help="fail unless --rust has every test program of this workspace")
+    parser.add_argument("--passed", type=Path, help="an output of `cargo test`, whose passed tests count and do not run again")
     parser.add_argument("--python", type=Path, nargs="*", default=[], help="folders with unittest modules")
     parser.add_argument("--only", default="", help="run only the tests whose name contains this")
-    parser.add_argument("--long", action="store_true", help="run the long tests, and the packages with properties")
+    parser.add_argument("--long", action="store_true", help="run the long tests, and the packages with random tests")
     parser.add_argument("--emulator", nargs=1, default=[], help="the program that runs the Rust tests")
     parser.add_argument("--skipped-checks", type=Path, help="a file with a line for each other check that was skipped")
     parser.add_argument("--slowest", type=int, default=SLOWEST_LISTED, help="how many of the slowest tests to list")
     arguments = parser.parse_args()
-    batches = list(rust_batches(arguments.rust, arguments.emulator, arguments.only, arguments.long)) if arguments.rust else []
+    handle_signals()
+    set_variables_of_cargo()
+    programs = built_programs(arguments.rust) if arguments.rust else []
+    if arguments.workspace:
+        require_all_programs(arguments.workspace, programs)
+    logged = passed_tests(arguments.passed) if arguments.passed else {}
+    passed = {program: logged.get(program.executable.name, set()) for program in programs}
+    batches = [batch for program in programs for batch in rust_batches(program, passed[program], arguments)]
     batches += [batch for folder in arguments.python for batch in python_batches(folder) if arguments.only in batch.tests[0]]
     if not batches:
         sys.exit("no test was found")
-    results = run_all(batches, LONG_PROCESSES_PER_CORE if arguments.long else PROCESSES_PER_CORE)
+    results = run_all([batch for batch in batches if not batch.is_timed()], PROCESSES_PER_CORE)
+    results += run_all([batch for batch in batches if batch.is_timed()], TIMED_PROCESSES_PER_CORE)
     print_slowest(results, arguments.slowest)
     skipped_checks = re.findall("SKIPPED: (.*)", arguments.skipped_checks.read_text(encoding="utf-8")) if arguments.skipped_checks else []
-    return 0 if summarise(results, skipped_checks) else 1
+    return 0 if summarise(results, sum(map(len, passed.values())), skipped_checks) else 1
 
 
 if __name__ == "__main__":

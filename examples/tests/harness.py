@@ -19,7 +19,7 @@ from pathlib import Path
 
 EXAMPLES = Path(__file__).resolve().parent.parent
 PROGRAMS = Path(os.environ.get("QUORATE_PROGRAMS", EXAMPLES.parent / "target" / "debug")).resolve()
-# `make test` downloads them.
+# `make ci` downloads them.
 WHEELS = Path(os.environ.get("QUORATE_TEST_WHEELS", PROGRAMS.parent / "test-wheels"))
 # The tests share the Python runtime and its machine code.
 SHARED_SETTINGS = ("QUORATE_CODE_CACHE", "QUORATE_PYTHON_RUNTIME")

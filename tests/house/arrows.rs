@@ -57,16 +57,25 @@ const ARROWS: &[(&str, Uses)] = &[
     ),
     ("quorate-gateway", Uses::Below(&["quorate-checker", "quorate-commit"])),
     ("quorate-sandbox", Uses::Below(&["quorate-job", "quorate-commit"])),
+    ("quorate-test-scale", Uses::Below(&[])),
     ("quorate-tests", Uses::Anything),
+    ("quorate-mission", Uses::Anything),
+    ("quorate-features", Uses::Anything),
     ("quorate-benches", Uses::Anything),
     ("quorate-fuzz", Uses::Anything),
 ];
 /// The packages that compute with the worker's library. They may not use what is below it, and their users may not
 /// use it. See also [`worker_outside_embedded`].
 const USE_THE_WORKER: [&str; 2] = ["quorate-coordinator", "quorate-checker"];
-/// The dev-dependencies that any package may have: pure crates without compute engines or networking.
-const TESTS_MAY_USE: &[&str] =
-    &["quorate-wire", "quorate-expression", "quorate-job", "quorate-record", "quorate-vote"];
+/// The dev-dependencies that any package may have: crates without compute engines or networking.
+const TESTS_MAY_USE: &[&str] = &[
+    "quorate-wire",
+    "quorate-expression",
+    "quorate-job",
+    "quorate-record",
+    "quorate-vote",
+    "quorate-test-scale",
+];
 const COORDINATOR: &str = "coordinator/src/";
 /// The allowed dependencies between the coordinator's top-level modules. Not listed are the command line,
 /// which uses all of them, and the command errors, which use none.

@@ -23,5 +23,6 @@ mod setup;
 mod shaders;
 mod sleeping;
 mod test_scripts;
+mod tiers;
 mod toy_kind;
 mod violation;

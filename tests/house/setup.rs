@@ -163,7 +163,7 @@ const APT_M4: &str = "apt-get install -y --no-install-recommends m4\n";
 
 #[test]
 fn a_machine_that_has_everything_is_not_touched() {
-    for purpose in ["build", "test"] {
+    for purpose in ["build", "test", "ci"] {
         let machine =
             StubMachine::new(0).has("apt-get", "exit 1").has("sudo", "exit 1").has("rustup", "exit 1");
         let result = machine.setup(purpose);
@@ -217,6 +217,21 @@ fn sudo_is_used_only_where_it_asks_for_no_password() {
 }
 
 #[test]
+fn the_first_tier_needs_only_a_compiler_and_takes_lavapipe_where_it_may() {
+    let attempt = "apt-get install -y --no-install-recommends mesa-vulkan-drivers";
+    for (user, effect, first_call) in
+        [(1000, "exit 1", None), (0, "exit 0", Some(attempt)), (0, "exit 1", Some(attempt))]
+    {
+        let tools = ["python3", "npm", "clang", "spirv-val", "curl", "ip", "nft", "chromium"];
+        let machine = tools.into_iter().fold(StubMachine::new(user), StubMachine::lacks);
+        let machine = machine.lacks_lavapipe().has("apt-get", effect);
+        let result = machine.setup("test");
+        assert!(result.succeeded && result.suggested_command.is_empty(), "{result:?}");
+        assert_eq!(machine.log().lines().next(), first_call);
+    }
+}
+
+#[test]
 fn a_user_who_may_not_install_gets_the_command_to_run() {
     for (manager, line) in [
         ("apt-get", "apt-get update && apt-get install -y m4 mesa-vulkan-drivers"),
@@ -224,7 +239,7 @@ fn a_user_who_may_not_install_gets_the_command_to_run() {
         ("pacman", "pacman -Syu --needed m4 vulkan-swrast vulkan-icd-loader"),
     ] {
         let machine = StubMachine::new(1000).lacks("m4").lacks_lavapipe().has(manager, "exit 1");
-        let result = machine.setup("test");
+        let result = machine.setup("ci");
         assert!(!result.succeeded && result.stderr.contains("type this line as root"), "{result:?}");
         assert!(result.stderr.contains("m4, Mesa's Vulkan driver (lavapipe)"), "{result:?}");
         assert_eq!(result.suggested_command, line);
@@ -252,16 +267,16 @@ fn each_package_manager_is_called_in_its_own_way() {
 fn the_vulkan_driver_is_wanted_for_tests_only_and_never_on_macos() {
     let without = || StubMachine::new(1000).lacks_lavapipe().has("apt-get", "exit 1");
     assert!(without().setup("build").succeeded);
-    assert!(!without().setup("test").succeeded);
+    assert!(!without().setup("ci").succeeded);
     let machine = without();
     machine.stub("uname", "echo Darwin");
-    assert!(machine.setup("test").succeeded);
+    assert!(machine.setup("ci").succeeded);
 }
 
 #[test]
 fn pari_is_wanted_only_by_name() {
     let machine = StubMachine::new(1000).has("apt-get", "exit 1");
-    assert!(machine.setup("test").succeeded);
+    assert!(machine.setup("ci").succeeded);
     let result = machine.setup("pari");
     assert!(!result.succeeded, "{result:?}");
     assert_eq!(result.suggested_command, "apt-get update && apt-get install -y pari-gp");
@@ -339,11 +354,11 @@ fn ruff_and_mypy_are_installed_once_and_a_failure_stops_the_tests() {
     let machine = StubMachine::new(1000).has("venv-python", "exit 1");
     fs::write(machine.python_tools().join("installed"), "ruff==0.1.0").unwrap();
     assert!(machine.setup("build").succeeded, "a build needs neither");
-    let result = machine.setup("test");
+    let result = machine.setup("ci");
     assert!(!result.succeeded && result.stderr.contains("could not be installed"), "{result:?}");
 
     let machine = machine.has("venv-python", "exit 0");
-    assert!(machine.setup("test").succeeded && machine.setup("lints").succeeded);
+    assert!(machine.setup("ci").succeeded && machine.setup("lints").succeeded);
     assert_eq!(machine.log().matches("-m pip install").count(), 2, "one failure and one success");
 }
 
@@ -358,10 +373,10 @@ fn npm_and_its_tools_are_installed_once_and_a_failure_stops_the_tests() {
 
     fs::write(machine.node_tools().join("installed"), "axe-core@1.0.0").unwrap();
     let machine = machine.has("npm", "exit 1");
-    let result = machine.setup("test");
+    let result = machine.setup("ci");
     assert!(!result.succeeded && result.stderr.contains("npm reaches its registry"), "{result:?}");
     let machine = machine.has("npm", "exit 0");
-    assert!(machine.setup("test").succeeded && machine.setup("lints").succeeded);
+    assert!(machine.setup("ci").succeeded && machine.setup("lints").succeeded);
     assert_eq!(machine.log().matches("npm install --prefix").count(), 2, "one failure and one success");
 }
 
@@ -387,7 +402,7 @@ fn python_with_venv_is_installed_for_tests() {
     let machine = StubMachine::new(0).lacks("python3");
     let install = machine.install_command("python3");
     let machine = machine.has("apt-get", &install);
-    let result = machine.setup("test");
+    let result = machine.setup("ci");
     assert!(result.succeeded, "{result:?}");
     assert_eq!(machine.log(), "apt-get install -y --no-install-recommends python3 python3-venv\n");
     assert!(StubMachine::new(0).lacks("python3").setup("build").succeeded, "nothing else needs it");
@@ -398,28 +413,28 @@ fn a_browser_is_installed_for_tests_if_that_needs_no_prompt() {
     let machine = StubMachine::new(0).lacks("chromedriver");
     let install = machine.install_command("chromedriver");
     let machine = machine.has("apt-get", &install);
-    assert!(machine.setup("test").succeeded);
+    assert!(machine.setup("ci").succeeded);
     assert_eq!(machine.log(), "apt-get install -y --no-install-recommends chromium chromium-driver\n");
 
     for machine in [StubMachine::new(1000).has("apt-get", "exit 1"), StubMachine::new(0).has("dnf", "exit 1")]
     {
         let machine = machine.lacks("chromium");
-        let result = machine.setup("test");
+        let result = machine.setup("ci");
         assert!(result.succeeded && result.suggested_command.is_empty(), "{result:?}");
         assert_eq!(machine.log(), "", "nothing was installed");
     }
     let unknown = StubMachine::new(0).lacks("chromium").has("apt-get", "exit 100");
-    assert!(unknown.setup("test").succeeded, "its tests are skipped");
+    assert!(unknown.setup("ci").succeeded, "its tests are skipped");
 }
 
 #[test]
 fn clang_for_webassembly_is_installed_for_tests_if_that_needs_no_prompt() {
     let installed = "apt-get install -y --no-install-recommends clang lld wasi-libc libclang-rt-dev-wasm32\n";
     for (user, manager, purpose, log) in [
-        (0, "apt-get", "test", installed),
+        (0, "apt-get", "ci", installed),
         (0, "apt-get", "build", ""),
-        (1000, "apt-get", "test", ""),
-        (0, "dnf", "test", ""),
+        (1000, "apt-get", "ci", ""),
+        (0, "dnf", "ci", ""),
     ] {
         let machine = StubMachine::new(user).has(manager, "exit 0");
         // This clang builds programs for its own machine only.
@@ -430,14 +445,14 @@ fn clang_for_webassembly_is_installed_for_tests_if_that_needs_no_prompt() {
     }
     let unknown = StubMachine::new(0).has("apt-get", "exit 100");
     unknown.stub("clang", "case $* in *wasm32*) exit 1 ;; esac");
-    assert!(unknown.setup("test").succeeded, "the tests of the examples are skipped");
+    assert!(unknown.setup("ci").succeeded, "the tests of the examples are skipped");
 }
 
 #[test]
 fn the_compilers_that_check_the_kernels_are_required_for_tests_only() {
     let machine = StubMachine::new(1000).lacks("clang").lacks("spirv-val").has("apt-get", "exit 1");
     assert!(machine.setup("build").succeeded);
-    let result = machine.setup("test");
+    let result = machine.setup("ci");
     assert!(!result.succeeded, "{result:?}");
     assert_eq!(result.suggested_command, "apt-get update && apt-get install -y clang spirv-tools");
 }
@@ -447,7 +462,7 @@ fn a_driver_that_gets_installed_is_found() {
     let machine = StubMachine::new(0).lacks_lavapipe();
     let install = machine.install_command("lavapipe");
     let machine = machine.has("apt-get", &install);
-    let result = machine.setup("test");
+    let result = machine.setup("ci");
     assert!(result.succeeded, "{result:?}");
     assert_eq!(machine.log(), "apt-get install -y --no-install-recommends mesa-vulkan-drivers\n");
 }
@@ -528,7 +543,7 @@ fn lints_and_formatting_are_wanted_for_tests_and_added_by_rustup() {
     machine.stub("cargo", "[ \"$1\" = --version ] || exit 101\necho 'cargo 1.999.0'");
     assert!(machine.setup("build").succeeded);
     assert_eq!(machine.log(), "");
-    assert!(machine.setup("test").succeeded);
+    assert!(machine.setup("ci").succeeded);
     assert_eq!(machine.log(), "rustup component add clippy rustfmt\n");
 }
 
@@ -592,7 +607,7 @@ fn an_unknown_purpose_is_refused() {
     assert!(
         !result.succeeded
             && result.stderr.contains(
-                "usage: scripts/setup build|lints|test|python|tint|pari|drivers|peers|packages|schedulers|platforms (got 'everything')"
+                "usage: scripts/setup build|lints|test|ci|python|tint|pari|drivers|peers|packages|schedulers|platforms (got 'everything')"
             )
     );
 }

@@ -150,9 +150,9 @@ fn build_with_toy_kind(folder: &Path) -> PathBuf {
     let target = this_test.ancestors().nth(3).expect("the test lies in TARGET/PROFILE/deps");
     let copy = target.join("toy-kind");
     copy_with_toy_kind(&copy);
-    // With `--workspace` and `--examples`, the dependencies have the features that they have in the tests.
+    // With this profile and `--workspace`, the dependencies are those that `make test-long` has built.
     let built = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
-        .args(["build", "--offline", "--workspace", "--examples", "--bin", EXECUTABLE, "--target-dir"])
+        .args(["build", "--offline", "--profile=ci", "--workspace", "--bin", EXECUTABLE, "--target-dir"])
         .arg(target)
         .current_dir(&copy)
         .output()
@@ -164,8 +164,8 @@ fn build_with_toy_kind(folder: &Path) -> PathBuf {
     );
     let name = format!("{EXECUTABLE}{}", env::consts::EXE_SUFFIX);
     let executable = folder.join(&name);
-    fs::copy(target.join("debug").join(&name), &executable).expect("the executable was built");
-    fs::remove_file(target.join("debug").join(name)).expect("the executable can be removed");
+    fs::copy(target.join("ci").join(&name), &executable).expect("the executable was built");
+    fs::remove_file(target.join("ci").join(name)).expect("the executable can be removed");
     executable
 }
 

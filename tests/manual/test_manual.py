@@ -23,7 +23,7 @@ def can_isolate():
 
 
 def has_python_runtime():
-    """`make test` builds the runtime wherever clang can compile for WebAssembly."""
+    """`make ci` builds the runtime wherever clang can compile for WebAssembly."""
     return (follow.PROGRAMS.parent / "lib" / "quorate" / "python").exists()
 
 

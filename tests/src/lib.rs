@@ -5,6 +5,7 @@
 
 pub mod cluster;
 pub mod digit_layouts;
+mod executables;
 pub mod group;
 pub mod linearizability;
 pub mod network;

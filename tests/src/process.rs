@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+pub use crate::executables::executable;
 use crate::poll::Polling;
 
 /// The maximum number of unread lines. Beyond it, the executable blocks when it writes.
@@ -22,19 +23,6 @@ pub const TIMEOUT: Duration = Duration::from_mins(10);
 const LISTENING: &str = "listening on";
 /// The system's text for `EADDRINUSE`.
 const PORT_IS_TAKEN: &str = "Address already in use";
-
-/// Returns the path of one of the workspace's binaries, in the test's target directory.
-///
-/// # Panics
-/// If the binary was not built. `make test` builds it first.
-#[must_use]
-pub fn executable(name: &str) -> PathBuf {
-    let test = std::env::current_exe().expect("a test knows its own path");
-    let folder = test.parent().and_then(|deps| deps.parent()).expect("tests are in target/PROFILE/deps");
-    let path = folder.join(name);
-    assert!(path.exists(), "{} is missing; `cargo build --workspace --bins` makes it", path.display());
-    path
-}
 
 /// Builds a command that ignores the user's own settings: `QUORATE_` variables, proxies and the configuration file.
 #[must_use]

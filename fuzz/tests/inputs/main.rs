@@ -10,17 +10,10 @@ mod runner;
 
 use runner::FuzzRunner;
 
-/// The number of inputs in an ordinary test.
+/// The number of inputs in an ordinary test, at the scale 1.
 const FEW: u64 = 4_000;
 /// The number of inputs in a long test.
 const MANY: u64 = 1_000_000;
-
-/// The long test of this target stops at its first slow input, so this one looks for panics in all the others.
-#[test]
-#[ignore = "long: some minutes"]
-fn no_short_input_of_a_million_breaks_the_reader_of_digit_files() {
-    FuzzRunner::of("digit_files").cutting_inputs_at(1024).run(MANY);
-}
 
 macro_rules! no_input_breaks {
     ($($name:ident: $target:literal,)*) => {
@@ -29,7 +22,7 @@ macro_rules! no_input_breaks {
 
             $(#[test]
             fn $name() {
-                FuzzRunner::of($target).run(FEW);
+                FuzzRunner::of($target).run(test_scale::cases(FEW));
             })*
         }
 

@@ -7,12 +7,12 @@ use std::{
     time::Duration,
 };
 
-use fuzz::{FuzzResult, FuzzTarget, INPUT_BYTES_MAX, mutation::Mutator};
+use fuzz::{FuzzResult, FuzzTarget, mutation::Mutator};
 use nix::time::{ClockId, clock_gettime};
 
 /// In the long tests an input may take this much CPU time, and [`TIME_PER_BYTE_MAX`] more for each byte.
 const FIXED_TIME_MAX: Duration = Duration::from_millis(100);
-/// Enough for linear work in a build for tests, which counts allocations and is hardly optimised.
+/// Enough for linear work with the profile `ci`, which optimises little, while allocations are counted.
 const TIME_PER_BYTE_MAX: Duration = Duration::from_micros(10);
 /// The maximum number of input bytes shown in a message.
 const SHOWN_BYTES_MAX: usize = 600;
@@ -20,21 +20,16 @@ const SHOWN_BYTES_MAX: usize = 600;
 pub(crate) struct FuzzRunner {
     target: &'static FuzzTarget,
     watches_time: bool,
-    input_bytes_max: usize,
 }
 
 impl FuzzRunner {
     pub(crate) fn of(name: &str) -> Self {
         let target = fuzz::target(name).unwrap_or_else(|| panic!("no target is named {name}"));
-        Self { target, watches_time: false, input_bytes_max: INPUT_BYTES_MAX }
+        Self { target, watches_time: false }
     }
 
     pub(crate) fn watching_time(self) -> Self {
         Self { watches_time: true, ..self }
-    }
-
-    pub(crate) fn cutting_inputs_at(self, input_bytes_max: usize) -> Self {
-        Self { input_bytes_max, ..self }
     }
 
     /// Runs the seeds, which must all be valid, and then `inputs` mutated inputs.
@@ -51,8 +46,7 @@ impl FuzzRunner {
         let mut slowest = (Duration::ZERO, 0);
         let mut largest = (0, 0, 0);
         for number in 0..inputs {
-            let mut input = mutator.next_input();
-            input.truncate(self.input_bytes_max);
+            let input = mutator.next_input();
             let (result, bytes, time) = self.try_one(&format!("input {number}"), &input);
             values += u64::from(result == FuzzResult::Valid);
             slowest = slowest.max((time, number));

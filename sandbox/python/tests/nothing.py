@@ -1,1 +1,1 @@
-"""`make test` runs this script first, so that the runtime is compiled once for all tests."""
+"""`make ci` runs this script first, so that the runtime is compiled once for all tests."""

@@ -294,37 +294,28 @@ impl ComparedSandboxes {
 fn random_programs_end_as_with_fuel_under_every_limit() {
     let mut sandboxes = ComparedSandboxes::start();
     let mut stops = Vec::new();
-    for seed in 0..PROGRAMS {
+    let programs = test_scale::at_least(PROGRAMS);
+    for seed in 0..programs {
         let (run, has_counter) = sandboxes.compare(&random_program(seed, false));
         assert!(has_counter, "program {seed} was left to fuel");
         if let Run::Stopped(stop) = run {
             stops.push(stop);
         }
     }
-    assert!((1..PROGRAMS / 2).contains(&(stops.len() as u64)), "the programs are too alike: {stops:?}");
+    assert!((1..programs / 2).contains(&(stops.len() as u64)), "the programs are too alike: {stops:?}");
 }
 
 #[test]
 fn random_programs_with_exceptions_end_as_with_fuel_under_every_limit() {
     let mut sandboxes = ComparedSandboxes::start();
     let mut endings = Vec::new();
-    for seed in 0..PROGRAMS / 2 {
+    for seed in 0..test_scale::cases(PROGRAMS).max(PROGRAMS / 2) {
         let (run, has_counter) = sandboxes.compare(&random_program(seed, true));
         assert!(has_counter, "program {seed} was left to fuel");
         endings.push(run);
     }
     assert!(endings.contains(&Run::Stopped(RunAbort::Trap(Trap::Exception))), "{endings:?}");
     assert!(endings.iter().any(|run| run.result().is_some()), "{endings:?}");
-}
-
-#[test]
-#[ignore = "long: two minutes"]
-fn many_more_random_programs_end_as_with_fuel_under_every_limit() {
-    let mut sandboxes = ComparedSandboxes::start();
-    for seed in PROGRAMS..20 * PROGRAMS {
-        let (_, has_counter) = sandboxes.compare(&random_program(seed, seed % 2 == 0));
-        assert!(has_counter, "program {seed} was left to fuel");
-    }
 }
 
 #[test]

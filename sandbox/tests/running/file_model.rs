@@ -275,7 +275,7 @@ fn faulty_call(random: &mut SmallRng) -> String {
 fn random_calls_answer_as_a_model_does() {
     let mut runner = ScriptRunner::start();
     let mut seen = BTreeSet::new();
-    for seed in 0..100 {
+    for seed in 0..test_scale::at_least(100) {
         let mut random = SmallRng::seed_from_u64(seed);
         let mut model = FileModel::new();
         let mut script = CallScript::default();
@@ -317,7 +317,7 @@ fn wild_calls_give_the_same_bytes_and_count_in_two_sandboxes() {
         runner.request.setup.outputs = vec!["a".to_owned(), "c".to_owned()];
     }
     let mut complete = 0;
-    for seed in 0..100 {
+    for seed in 0..test_scale::at_least(100) {
         let mut random = SmallRng::seed_from_u64(seed);
         let mut script = CallScript::default();
         for _ in 0..CALLS {

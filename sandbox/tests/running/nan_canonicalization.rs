@@ -325,7 +325,7 @@ fn a_nan_has_canonical_bits_wherever_an_exception_takes_it() {
 fn nan_bits_and_fuel_match_cranelifts_canonicalization() {
     let mut sandbox = SandboxChild::start();
     let mut nan_count = 0;
-    for seed in 0..PROGRAMS {
+    for seed in 0..test_scale::at_least(PROGRAMS) {
         let program = program(seed);
         let bounds = Bounds { output_kib: 16, ..Bounds::default() };
         let report = match sandbox.send(&request(program.as_bytes(), bounds, vec![input(&[], "")])) {

@@ -72,6 +72,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn the_digest_of_shared_parts_is_that_of_one_pass(
             parts in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..3_000), 0..6),

@@ -121,6 +121,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "ci: needs an adapter"]
     fn an_engine_that_fails_while_it_is_timed_comes_last_and_the_other_stays_in_service() {
         for adapter in GpuAdapter::all().iter().filter(|adapter| adapter.variants().len() > 1) {
             for lost in Variant::ALL {

@@ -545,7 +545,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(4000))]
+        #![proptest_config(test_scale::property(4000))]
 
         #[test]
         fn the_integer_parser_agrees_with_the_grammar_on_any_text(tokens in tokens()) {

@@ -161,7 +161,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(2000))]
+        #![proptest_config(test_scale::property(2000))]
 
         #[test]
         fn bytes_decode_only_if_nothing_trails_the_value(

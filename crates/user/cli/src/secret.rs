@@ -205,6 +205,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn no_text_makes_the_redaction_panic(text in any::<String>()) {
             let _ = redact(&text);

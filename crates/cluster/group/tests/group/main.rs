@@ -1,6 +1,4 @@
-//! Tests a Raft group with real disks and connections (`members`) and in a seeded simulation (`worlds`), and the
-//! reading of earlier formats (`history`).
+//! Tests a Raft group in a seeded simulation (`worlds`), and the reading of earlier formats (`history`).
 
 mod history;
-mod members;
 mod worlds;

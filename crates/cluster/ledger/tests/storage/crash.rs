@@ -152,7 +152,9 @@ fn check(run: &RecordedRun, files: Images, acknowledged: u64, number: usize) {
 
 #[test]
 fn no_crash_loses_what_was_acknowledged_or_leaves_half_a_commit() {
-    assert!(crash(&run(8), 300, 42) >= 300);
+    let run = run(8);
+    let points = test_scale::cases(300).min(run.operations.len());
+    assert!(crash(&run, points, 42) >= points);
 }
 
 #[test]

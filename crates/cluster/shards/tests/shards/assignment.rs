@@ -58,6 +58,8 @@ fn moves(before: &[Shard], after: &[Shard]) -> Vec<(HashRange, NodeId)> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn only_a_newcomers_share_or_the_keys_of_a_departed_owner_move(
         steps in prop::collection::vec(prop::option::weighted(0.4, any::<prop::sample::Index>()), 1..80),

@@ -42,6 +42,8 @@ fn short_stalls_of_the_leader_delay_the_end_but_do_not_prevent_it() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn nobody_is_overdue_within_its_time_to_live(steps in prop::collection::vec((0..400_u64, 0..40_u8), 1..200)) {
         let mut heartbeats = Heartbeats::new([(ADA, TTL_MS)], 0);

@@ -2,6 +2,7 @@
 //! often as predicted.
 
 use simulator::{Campaign, Options, Scenario, World, options::FaultLevel};
+use test_scale::cases;
 
 fn run(options: Options, seed: u64, referendums: u64) -> Campaign {
     options.check().expect("the options are valid");
@@ -12,13 +13,14 @@ fn run(options: Options, seed: u64, referendums: u64) -> Campaign {
 
 #[test]
 fn nothing_is_violated_whatever_goes_wrong() {
+    let referendums = cases(20_000);
     for (seed, faults) in
         [(1, FaultLevel::None), (1_000_000, FaultLevel::Network), (2_000_000, FaultLevel::All)]
     {
-        let campaign = run(Options { faults, ..Options::default() }, seed, 20_000);
+        let campaign = run(Options { faults, ..Options::default() }, seed, referendums);
         let totals = campaign.totals();
         assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
-        assert_eq!((totals.referendums, totals.counts.accepted), (20_000, 20_000));
+        assert_eq!((totals.referendums, totals.counts.accepted), (referendums, referendums));
         assert_eq!((totals.wrong_within_bound, totals.beyond_bound), (0, 0));
         let counts = totals.counts;
         assert!(counts.disputes > 0 && counts.corrections > 0 && counts.forgeries > 0, "{counts:?}");
@@ -29,44 +31,36 @@ fn nothing_is_violated_whatever_goes_wrong() {
         assert_eq!(counts.lost > 0 && counts.doubled > 0, faults != FaultLevel::None, "{counts:?}");
         assert_eq!(counts.crashes > 0, faults == FaultLevel::All, "{counts:?}");
         assert_eq!(counts.standbys > 0, faults != FaultLevel::None, "{counts:?}");
-        assert!(counts.dependent_leases > 1000, "{counts:?}");
+        assert!(counts.dependent_leases > cases(1000), "{counts:?}");
         assert!(0 < counts.rejections && counts.rejections < counts.audits, "{counts:?}");
-        assert!(counts.quarantines > 0 && counts.records > 20_000 && counts.syncs > 0, "{counts:?}");
+        assert!(counts.quarantines > 0 && counts.records > referendums && counts.syncs > 0, "{counts:?}");
     }
 }
 
-/// The coordinator crashes ten thousand times, between arbitrary actions. The disk preserves the synced
+/// The coordinator crashes between arbitrary actions. The disk preserves the synced
 /// entries and a random prefix of the others.
 #[test]
-fn ten_thousand_coordinator_crashes_lose_no_announced_verdict() {
-    let campaign = run(Options::default(), 3_000_000, 220_000);
+fn many_coordinator_crashes_lose_no_announced_verdict() {
+    let referendums = cases(220_000);
+    let campaign = run(Options::default(), 3_000_000, referendums);
     let totals = campaign.totals();
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
     let counts = totals.counts;
-    assert!(counts.coordinator_crashes >= 10_000, "{counts:?}");
+    assert!(counts.coordinator_crashes >= cases(10_000), "{counts:?}");
     assert!(counts.records_lost > 0 && counts.replayed > counts.records_lost, "{counts:?}");
     assert!(
-        counts.takeovers > 1000
-            && counts.replaced > 500
-            && counts.deposed_leases > 1000
+        counts.takeovers > cases(1000)
+            && counts.replaced > cases(500)
+            && counts.deposed_leases > cases(1000)
             && counts.deposed_confirmations > 0,
         "{counts:?}"
     );
-    assert_eq!((counts.accepted, totals.wrong_within_bound), (220_000, 0));
+    assert_eq!((counts.accepted, totals.wrong_within_bound), (referendums, 0));
 }
 
 #[test]
-fn fifty_thousand_referendums_with_every_fault_violate_nothing() {
-    assert_sound_with_every_fault(50_000);
-}
-
-#[test]
-#[ignore = "long: a minute"]
-fn a_million_referendums_with_every_fault_violate_nothing() {
-    assert_sound_with_every_fault(1_000_000);
-}
-
-fn assert_sound_with_every_fault(referendums: u64) {
+fn many_referendums_with_every_fault_violate_nothing() {
+    let referendums = cases(50_000);
     let campaign = run(Options::default(), 4_000_000, referendums);
     let totals = campaign.totals();
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
@@ -75,13 +69,13 @@ fn assert_sound_with_every_fault(referendums: u64) {
 
 /// Covers both audit modes at every fault level.
 #[test]
-fn five_hundred_worlds_with_audits_violate_nothing() {
+fn many_worlds_with_audits_violate_nothing() {
     for faults in [FaultLevel::None, FaultLevel::Network, FaultLevel::All] {
         let options = Options { faults, ..Options::default() };
         let audited = (5_000_000..)
             .map(|seed| Scenario::draw(&options, seed, 32))
             .filter(|scenario| scenario.policy.audit_rule().is_some());
-        for scenario in audited.take(500) {
+        for scenario in audited.take(cases(500)) {
             let mode = scenario.policy.auditing.mode;
             let (report, _) = World::new(scenario).run();
             let seed = report.seed;

@@ -15,7 +15,7 @@ fn faults() -> impl Strategy<Value = FaultLevel> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(test_scale::property(64))]
 
     #[test]
     fn the_same_seed_gives_the_same_world_and_the_same_end(seed in any::<u64>(), faults in faults()) {

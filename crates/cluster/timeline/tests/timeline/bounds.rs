@@ -10,7 +10,7 @@ use wire::{
 use crate::cluster::{JOB, PlayedCluster, RIGHT, WRONG, ballot, key};
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(12))]
+    #![proptest_config(test_scale::property(12))]
 
     #[test]
     fn merged_bars_count_every_replica_and_every_dissent(

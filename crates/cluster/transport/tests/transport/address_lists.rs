@@ -25,6 +25,8 @@ fn a_shortened_list_keeps_whole_addresses() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn splitting_any_text_loses_no_entry(text in "(tcp://|[a1:/, é\u{2003}]){0,16}") {
         prop_assert!(addresses(&text).flat_map(entries).eq(entries(&text)));

@@ -6,6 +6,8 @@ use proptest::prelude::*;
 use transport::backoff::{Backoff, DELAY_MAX, DELAY_MIN};
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn every_wait_is_within_the_bounds_and_in_the_upper_half_of_its_step(
         randoms in prop::collection::vec(any::<u64>(), 1..80),

@@ -1,8 +1,9 @@
-//! Tests the creation and loading of a node's key file.
+//! Tests the creation and loading of a node's key file, and which keys are valid.
 
 use std::{fs, thread};
 
 use transport::identity::{IdentityError, KEY_FILE, load_or_create};
+use wire::identity::{NodeId, SecretKey};
 
 #[test]
 fn a_key_is_made_at_the_first_start_and_stays_the_same() {
@@ -94,4 +95,13 @@ fn an_unusable_state_directory_is_named_in_the_error() {
     fs::write(&file, "not a directory").expect("it can be written");
     let text = load_or_create(&file.join("state")).expect_err("a file is in the way").to_string();
     assert!(text.contains("file/state") && text.contains("--state-dir"), "{text}");
+}
+
+#[test]
+fn only_points_of_large_order_are_valid_keys() {
+    assert!(SecretKey::from_seed(&[1; 32]).node_id().is_valid());
+    let mut neutral = [0; 32];
+    neutral[0] = 1;
+    assert!(!NodeId(neutral).is_valid());
+    assert!(!NodeId([0; 32]).is_valid());
 }

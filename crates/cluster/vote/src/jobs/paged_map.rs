@@ -93,6 +93,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn it_behaves_as_a_tree_map(
             steps in prop::collection::vec((prop_oneof![0..3_u64, 126..131_u64, Just(u64::MAX)], any::<Option<u8>>()), 0..40),

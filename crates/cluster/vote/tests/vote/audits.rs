@@ -512,7 +512,7 @@ fn an_auditor_whose_rejection_came_too_late_is_no_dissenter_after_a_crash() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(200))]
+    #![proptest_config(test_scale::property(200))]
 
     #[test]
     fn with_at_most_f_who_lie_in_any_way_no_wrong_value_is_accepted_and_every_task_is_decided(

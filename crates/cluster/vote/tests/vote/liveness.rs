@@ -92,6 +92,8 @@ fn reference_silence_ms(intervals_ms: &[u64], config: LivenessConfig) -> f64 {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     /// The integer timeout matches the paper's formula to within a few milliseconds of rounding.
     #[test]
     fn the_silence_follows_mean_and_deviation_of_the_window(

@@ -20,6 +20,8 @@ fn faulty() -> impl Strategy<Value = FakeBehaviour> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     /// Safety and liveness at the design bound: 2f + 1 workers of distinct operators, at most f of them
     /// faulty.
     #[test]

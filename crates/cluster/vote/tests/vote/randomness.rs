@@ -11,6 +11,8 @@ use wire::identity::NodeId;
 use super::cluster::{FakeBehaviour, VoteCluster};
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_random_number_is_below_its_bound_and_a_shuffle_loses_nothing(
         seed in any::<[u8; 32]>(),

@@ -121,7 +121,7 @@ fn tails_without_a_rest_hold_after_few_derivatives() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(100))]
+    #![proptest_config(test_scale::property(100))]
 
     #[test]
     fn a_short_expansion_holds_from_its_start_on(g in null_sequence(), start in 4..60_u32, order in 1..7_u32) {
@@ -152,7 +152,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2000))]
+    #![proptest_config(test_scale::property(2000))]
 
     #[test]
     fn real_functions_hold_the_values_of_mpfr(

@@ -28,7 +28,7 @@ fn any_smooth() -> impl Strategy<Value = Pair> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
+    #![proptest_config(test_scale::property(48))]
 
     #[test]
     fn a_smooth_derivative_gives_the_difference_of_values(f in any_smooth(), first in -3..3, end in -3..3, bits in 16..300_u32) {
@@ -66,7 +66,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(12))]
+    #![proptest_config(test_scale::property(12))]
 
     #[test]
     fn a_faint_pole_on_the_path_is_refused(distance in distance(), zeros in 0..400, order in 1..4) {

@@ -44,7 +44,7 @@ pub(super) fn late_divergence() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
+    #![proptest_config(test_scale::property(48))]
 
     #[test]
     fn a_telescoping_sum_gives_its_first_value(g in null_sequence(), first in 1..9, bits in 16..160_u32) {
@@ -54,7 +54,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(16))]
+    #![proptest_config(test_scale::property(16))]
 
     #[test]
     fn a_telescoping_product_gives_its_first_value(g in null_sequence(), first in 1..9, bits in 16..100_u32) {

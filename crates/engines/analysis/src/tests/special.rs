@@ -28,7 +28,7 @@ fn point(bits: u32, (re, im): (i32, i32)) -> Complex {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(test_scale::property(300))]
 
     #[test]
     fn a_rough_value_holds_the_precise_one(

@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(20))]
+        #![proptest_config(test_scale::property(20))]
 
         #[test]
         fn no_two_buffers_share_a_block(steps in prop::collection::vec((1..4 * LARGE_BLOCKS, 0_usize..12), 1..40)) {

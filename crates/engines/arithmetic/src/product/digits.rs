@@ -307,6 +307,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         #[expect(clippy::cast_precision_loss, reason = "the coefficients are below 2^51")]
         fn carries_give_the_sum_of_the_coefficients(values in coefficients(), bits in 17_u32..=22) {

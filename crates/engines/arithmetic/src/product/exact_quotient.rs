@@ -103,6 +103,8 @@ mod tests {
     use crate::control::Control;
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn multiples_of_either_sign_are_divided_exactly(
             (divisor, quotient) in (0_usize..400, 0_usize..700),

@@ -366,7 +366,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(2_000))]
+        #![proptest_config(test_scale::property(2_000))]
 
         #[test]
         fn sums_of_addends_follow_their_definition(

@@ -370,7 +370,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(60))]
+        #![proptest_config(test_scale::property(60))]
 
         #[test]
         fn products_and_squares_are_those_of_gmp(

@@ -227,7 +227,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(40))]
+        #![proptest_config(test_scale::property(40))]
 
         #[test]
         fn quotients_and_remainders_match_gmp(

@@ -116,6 +116,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn roots_and_remainders_match_gmp(words in 1_usize..900, seed: u32, up in 2_000_u32..70_000) {
             assert_matches_gmp(&Integer::from_digits(&sample(words, seed.into()), Order::Lsf), up);

@@ -99,6 +99,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn residues_are_those_of_a_division(
             runs in prop::collection::vec((prop_oneof![Just(u64::MAX), Just(0), any::<u64>()], 1_usize..700), 0..9),

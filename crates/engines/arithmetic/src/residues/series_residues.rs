@@ -298,6 +298,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn vector_sums_match_the_scalar_reference(
             (p, q, a) in (polynomial(), polynomial(), polynomial()),

@@ -282,6 +282,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn every_backend_reduces_words_as_defined(words in words(), seed: u64) {
             let reducers = reducers(seed);

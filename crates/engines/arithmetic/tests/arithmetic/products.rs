@@ -26,7 +26,7 @@ fn products_of_every_size_class_match_gmp() {
     // The size classes start near the FFT threshold and grow by a factor of four.
     for (least, cases) in [(120, 1_000), (480, 1_000), (1_920, 1_000), (7_680, 100)] {
         let pairs = (number(least..4 * least), number(least..2 * least));
-        for case in 0..cases {
+        for case in 0..test_scale::cases(cases) {
             let (a, b) = pairs.new_tree(&mut runner).expect("drawn").current();
             let [first, second] = [&a, &b].map(|words| Integer::from_digits(words, Order::Lsf));
             let expected = Integer::from(&first * &second);

@@ -78,6 +78,8 @@ fn series() -> impl Strategy<Value = HypergeometricSeries> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn arithmetic_modulo_any_odd_number_is_that_of_gmp(modulus in moduli(), a in any::<u64>(), b in any::<u64>(), long in integers(6)) {
         let m = modulus.value();

@@ -99,7 +99,7 @@ fn with_digit(text: &str, place: usize, up: u8) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(test_scale::property(300))]
 
     #[test]
     fn right_digits_pass_and_wrong_ones_fail(
@@ -164,7 +164,7 @@ fn series_formula() -> impl Strategy<Value = SeriesFormula> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, max_global_rejects: 20_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { max_global_rejects: test_scale::at_least(20_000), ..test_scale::property(400) })]
 
     #[test]
     fn right_digits_of_any_series_pass_and_wrong_ones_fail(
@@ -219,7 +219,7 @@ fn failed(finding: AuditFinding) -> AuditFault {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(500))]
+    #![proptest_config(test_scale::property(500))]
 
     #[test]
     fn bytes_that_are_no_witness_fail_without_a_panic(

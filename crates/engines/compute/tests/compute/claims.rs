@@ -162,7 +162,7 @@ fn plus_power_of_two(decimals: &str, bits: u32) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(24))]
+    #![proptest_config(test_scale::property(24))]
 
     #[test]
     fn windows_are_the_hexadecimal_digits_of_the_fraction(

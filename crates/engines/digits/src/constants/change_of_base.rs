@@ -137,7 +137,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(3000))]
+        #![proptest_config(test_scale::property(3000))]
 
         #[test]
         fn digits_are_returned_exactly_if_the_decimals_determine_them(

@@ -808,6 +808,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn residues_match_the_reference(words in prop::collection::vec(any::<u64>(), 0..200), negative: bool) {
             let control = Control::default();

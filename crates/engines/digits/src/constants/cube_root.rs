@@ -49,7 +49,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(48))]
+        #![proptest_config(test_scale::property(48))]
 
         #[test]
         fn roots_are_within_one_also_next_to_cubes(words in 1_usize..200, seed: u32, up in 0_u32..9_000, off in -2..=2) {

@@ -563,7 +563,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(200))]
+        #![proptest_config(test_scale::property(200))]
 
         #[test]
         fn both_conversions_recover_the_original_decimals(places in runs(), whole in 0_u32..70_000) {

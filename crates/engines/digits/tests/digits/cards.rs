@@ -97,8 +97,8 @@ fn random_series_give_the_digits_or_the_refusal_of_the_cpu() {
         }
         Ok(())
     };
-    TestRunner::default().run(&cases, compare).unwrap();
-    assert!(answered.get() > 150, "{answered:?}");
+    TestRunner::new(test_scale::property(256)).run(&cases, compare).unwrap();
+    assert!(answered.get() > test_scale::cases(150), "{answered:?}");
 }
 
 /// Computes pi with a mishap at every `step`-th operation in turn, and requires the right digits each time.

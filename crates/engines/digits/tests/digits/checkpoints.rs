@@ -218,7 +218,7 @@ fn a_witness_is_the_same_after_an_interruption() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(60))]
+    #![proptest_config(test_scale::property(60))]
 
     /// Cancels the computation repeatedly, each time after a few more checkpoints.
     #[test]
@@ -242,7 +242,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(test_scale::property(300))]
 
     /// Changes a byte or truncates the checkpoint, and optionally recomputes its digest. The digits must be
     /// correct in every case.

@@ -257,7 +257,7 @@ fn a_computation_reports_its_phases_and_completion() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(100))]
+    #![proptest_config(test_scale::property(100))]
 
     #[test]
     fn every_formula_gives_the_digits_of_mpfr(decimals in 0_u32..3_000) {
@@ -284,7 +284,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(20))]
+    #![proptest_config(test_scale::property(20))]
 
     #[test]
     fn the_rarer_constants_have_the_digits_of_mpfr(decimals in 0_u32..1_000) {

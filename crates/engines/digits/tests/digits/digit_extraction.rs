@@ -266,7 +266,7 @@ fn task() -> impl Strategy<Value = HexTerms> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(test_scale::property(300))]
 
     #[test]
     fn every_path_gives_the_bytes_of_the_reference(task in task()) {

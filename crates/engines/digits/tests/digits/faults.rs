@@ -82,7 +82,7 @@ fn without_a_fault_no_check_fails() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(test_scale::property(300))]
 
     /// Flips any bit of any result. The fault must be detected, unless the drill's index is beyond the last
     /// result.

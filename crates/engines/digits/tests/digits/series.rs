@@ -102,7 +102,7 @@ fn a_sum_that_is_a_terminating_decimal_is_unsettled() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(60))]
+    #![proptest_config(test_scale::property(60))]
 
     /// Compares with a term-by-term sum in exact rationals.
     #[test]

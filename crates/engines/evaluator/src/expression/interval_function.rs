@@ -199,6 +199,8 @@ mod tests {
     ];
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn the_interval_holds_the_value_of_every_point_inside(
             function in prop::sample::select(ALL.to_vec()),

@@ -456,6 +456,8 @@ fn count_agreeing_digits(left: &Rational, right: &Rational) -> u32 {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn exact_sides_diverge_at_the_reference_digit(a in -2000_i64..2000, b in 1_i64..50, c in -2000_i64..2000, d in 1_i64..50) {
         let left = Rational::from((a, b));

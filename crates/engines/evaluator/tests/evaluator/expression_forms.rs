@@ -67,9 +67,9 @@ fn advised_work(refusal: &Refusal) -> u32 {
 
 #[test]
 fn random_forms_have_the_values_of_a_simple_reference() {
-    const CASES: u64 = 4000;
+    let cases = test_scale::cases(4000);
     let mut answered = 0;
-    for seed in 0..CASES {
+    for seed in 0..cases {
         let reference::RandomCase { text, value } = reference::random_case(seed);
         if let Some(value) = value {
             let check = format!("({text}) == {value}");
@@ -79,7 +79,7 @@ fn random_forms_have_the_values_of_a_simple_reference() {
             assert!(matches!(refusal(&text).kind, RefusalKind::Undefined | RefusalKind::Type), "{text}");
         }
     }
-    assert!(answered > CASES / 2 && answered < CASES * 19 / 20, "{answered}");
+    assert!(answered > cases / 2 && answered < cases * 19 / 20, "{answered}");
 }
 
 #[test]

@@ -102,7 +102,7 @@ fn same_as_by_rationals(text: &str) -> Result<(), TestCaseError> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4000))]
+    #![proptest_config(test_scale::property(4000))]
 
     #[test]
     fn a_claim_of_integers_is_answered_as_by_rationals(text in claim()) {

@@ -255,7 +255,7 @@ fn body() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2000))]
+    #![proptest_config(test_scale::property(2000))]
 
     /// A range in a batch is answered by exact arithmetic alone.
     #[test]

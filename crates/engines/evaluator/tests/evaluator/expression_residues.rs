@@ -142,6 +142,8 @@ fn term() -> impl Strategy<Value = String> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     /// Adding the same huge number to both sides must not change whether two small terms differ.
     #[test]
     fn adding_a_term_to_both_sides_changes_no_answer(left in term(), right in term()) {

@@ -298,7 +298,7 @@ fn rebuilt(n: &Integer, base: &Integer) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(600))]
+    #![proptest_config(test_scale::property(600))]
 
     /// Version 6 computes every dividend in full. Of two undefined steps, either may be named.
     #[test]

@@ -116,7 +116,7 @@ fn assert_same_when_shared(cluster: Cluster, reducer: &str, header: &str, body: 
 #[test]
 fn a_shared_reducer_has_the_value_that_it_has_in_place() {
     let mut draws = Draws(1);
-    for _ in 0..150 {
+    for _ in 0..test_scale::cases(150) {
         let (header, term) = draws.header_and_term();
         let reducer = draws.pick(&["sum", "sum", "min", "max", "last"]);
         assert_same_when_shared(draws.cluster(), reducer, &header, term);
@@ -126,7 +126,7 @@ fn a_shared_reducer_has_the_value_that_it_has_in_place() {
 #[test]
 fn a_shared_condition_is_decided_as_it_is_in_place() {
     let mut draws = Draws(2);
-    for _ in 0..150 {
+    for _ in 0..test_scale::cases(150) {
         let (header, term) = draws.header_and_term();
         let test = draws.pick(&["% 7 == 3", "% 41 == 5", "% 41 != 5", "> 300", "< 10^6"]);
         let reducer = draws.pick(&["count", "count", "first", "exists", "all"]);

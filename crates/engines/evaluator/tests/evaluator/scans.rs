@@ -52,7 +52,7 @@ fn compare_random_statements(seeds: std::ops::Range<u64>, task_of: fn(u64, u32) 
 
 #[test]
 fn routines_agree_with_exact_arithmetic_on_random_statements() {
-    compare_random_statements(0..3000, random_task);
+    compare_random_statements(0..test_scale::cases(3000), random_task);
 }
 
 fn random_search(seed: u64, points: u32) -> ScanTask {
@@ -61,14 +61,7 @@ fn random_search(seed: u64, points: u32) -> ScanTask {
 
 #[test]
 fn routines_agree_with_exact_arithmetic_on_random_searches() {
-    compare_random_statements(0..800, random_search);
-}
-
-#[test]
-#[ignore = "long: a minute"]
-fn routines_agree_with_exact_arithmetic_on_many_random_statements() {
-    compare_random_statements(3000..60_000, random_task);
-    compare_random_statements(800..20_000, random_search);
+    compare_random_statements(0..test_scale::cases(800), random_search);
 }
 
 #[test]

@@ -118,7 +118,7 @@ fn sieved_primes_are_those_of_exact_arithmetic() {
     let edges = [0, 127 * 127, 131 * 131, 8191 * 8191, 8209 * 8209, 1 << 24, 1 << 32, 1 << 44, 1 << 63];
     let mut draws = Draws(1);
     let mut gated = 0;
-    for case in 0..150 {
+    for case in 0..test_scale::cases(150) {
         let length = draws.pick(&[128, 700, 769, 3000, 6000]);
         let step = draws.pick(&STEPS);
         let first: i128 =
@@ -135,7 +135,7 @@ fn sieved_primes_are_those_of_exact_arithmetic() {
         let statement = format!("find n in {start}..={start} + 10^6: {body}");
         gated += usize::from(check_one_run(&statement, length) < length / 2);
     }
-    assert!(gated > 50, "only {gated} gates have kept points out of the lanes");
+    assert!(gated > test_scale::cases(50), "only {gated} gates have kept points out of the lanes");
 }
 
 #[test]

@@ -18,7 +18,7 @@ use naga::{
 };
 use rayon::prelude::*;
 
-use crate::shaders::generated_sources;
+use crate::samples::sources::generated_sources;
 
 const RANDOM_STATEMENTS: u64 = 6;
 
@@ -41,7 +41,7 @@ fn for_every_kernel(
     });
     generated_sources(RANDOM_STATEMENTS).into_par_iter().for_each(|source| {
         let kernel = SpecialisedKernel::of_source(&source.text, &[]).expect("a valid kernel");
-        check(&kernel, &folder.path().join(source.name));
+        check(&kernel, &folder.path().join(format!("{} ({})", source.name, source.variant)));
     });
 }
 
@@ -49,7 +49,7 @@ fn for_every_kernel(
 fn assert_accepts(compiler: &mut Command, file: &Path) -> String {
     let name = compiler.get_program().display().to_string();
     let output = compiler.arg(file).output();
-    let output = output.unwrap_or_else(|error| panic!("cannot run {name}: {error}; `make test` installs it"));
+    let output = output.unwrap_or_else(|error| panic!("cannot run {name}: {error}; `make ci` installs it"));
     let messages = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.status.success(), "{name} refuses {}: {messages}", file.display());
     messages

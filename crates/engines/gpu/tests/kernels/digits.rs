@@ -136,7 +136,7 @@ fn tasks() -> impl Strategy<Value = HexTerms> {
 #[test]
 fn random_series_match_long_division() {
     let mut runner = TestRunner::default();
-    let generated: Vec<HexTerms> = (0..400)
+    let generated: Vec<HexTerms> = (0..test_scale::at_least(400))
         .map(|_| tasks().new_tree(&mut runner).expect("no filter").current())
         .filter(|task| task.check().is_ok())
         .collect();

@@ -1,4 +1,4 @@
-//! Tests the GPU engine. The shaders are validated and compiled without an adapter (level 1). Every adapter of the machine
+//! Tests the GPU engine. Compilers other than naga must accept the shaders (level 1). Every adapter of the machine
 //! then runs both variants on known answers and unusual sizes (level 2), and is compared with the CPU
 //! reference and arbitrary-precision arithmetic (level 3).
 //!
@@ -9,7 +9,6 @@ mod arithmetic;
 mod audits;
 mod compilers;
 mod decimals;
-mod diagnosis;
 mod digits;
 mod dispatch_checks;
 mod estimates;
@@ -22,9 +21,10 @@ mod random_statements;
 mod ranges;
 mod resets;
 mod residues;
+#[path = "../samples/mod.rs"]
+mod samples;
 mod scans;
 mod screening;
 mod searches;
 mod service;
-mod shaders;
 mod shares;

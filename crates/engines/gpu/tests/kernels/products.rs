@@ -89,7 +89,7 @@ fn random_products_match_gmp() {
     let pairs = (number(1_usize..40_000), number(1_usize..9_000));
     let mut runner = TestRunner::default();
     for engine in long_engines() {
-        for _ in 0..10 {
+        for _ in 0..test_scale::cases(10) {
             let (a, b) = pairs.new_tree(&mut runner).expect("no filter").current();
             assert_matches_gmp(engine, &a, &b);
         }

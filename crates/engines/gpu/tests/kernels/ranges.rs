@@ -4,22 +4,24 @@
 use arithmetic::control::Control;
 use compute::engine;
 use evaluator::{
-    lanes::LaneCode,
-    routine::{PointRun, PointTotals},
+    routine::PointRun,
     scan::{self, PointRunReport},
 };
 use expression::parse_body;
 use gpu::{GpuEngine, GpuError, ScanShader};
 use job::{
     answers::Version,
-    expressions::{BlockEnd, RangeAnswer, RangeBody, RangeTask, ScanTask},
+    expressions::{RangeAnswer, RangeBody, RangeTask},
     outcome::Outcome,
     task::Task,
 };
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use wire::formula::Formula;
 
-use crate::{adapters::engines, random_statements::whole_task};
+use crate::{
+    adapters::engines,
+    samples::bodies::{exact_report, random_bodies, scan_of},
+};
 
 pub(crate) fn range(body: &str, first: i128, last: i128) -> Task {
     Task::Range(RangeTask {
@@ -44,31 +46,6 @@ fn on_cpu(task: &Task) -> RangeAnswer {
     match engine::run_on_cpu(task, Formula::Direct, &Control::default()) {
         Ok(Outcome::Range(answer)) => answer,
         other => panic!("{other:?}"),
-    }
-}
-
-fn scan_of(body: &str, first: i128, values: u32) -> ScanTask {
-    // The magnitude of the smallest value does not fit 128 bits.
-    let start = if first < 0 { format!("{} - 1", first + 1) } else { first.to_string() };
-    whole_task(&format!("for n in {start}..={}: {body}", first + i128::from(values - 1)))
-}
-
-/// Returns what exact arithmetic reports on `length` values from the one at `offset`.
-fn exact_report(task: &ScanTask, offset: u32, length: u32) -> PointRunReport {
-    let positions = offset.into()..=(offset + length - 1).into();
-    let block = scan::scan_block_exactly(task, positions, 0, &Control::default()).expect("not cancelled");
-    match block.end {
-        Some(BlockEnd::Counterexample(_)) => PointRunReport::Ends,
-        None if block.unsettled.is_none() => {
-            // The lowest bit says that the scan has begun, which no point records.
-            let coverage = job::expressions::Coverage(block.coverage.0 & !1);
-            PointRunReport::Settled(PointTotals {
-                checksum: block.checksum.into(),
-                coverage,
-                ..PointTotals::default()
-            })
-        }
-        _ => PointRunReport::Deferred,
     }
 }
 
@@ -100,90 +77,6 @@ fn each_and_all(values: u32) -> Vec<(u32, u32)> {
     (0..values).map(|offset| (offset, 1)).chain([(0, values)]).collect()
 }
 
-/// Generates random terms over `n` with every operation of the kernel.
-fn term() -> impl Strategy<Value = String> {
-    let leaf = prop_oneof![
-        4 => Just("n".to_owned()),
-        3 => (0_u64..40).prop_map(|value| value.to_string()),
-        1 => Just("170141183460469231731687303715884105727".to_owned()),
-        1 => Just("18446744073709551615".to_owned()),
-        1 => Just("9223372036854775807".to_owned()),
-    ];
-    leaf.prop_recursive(3, 12, 3, |inner| {
-        let binary = prop::sample::select(vec!["+", "-", "*", "/", "//", "%", "^"]);
-        let unary = prop::sample::select(vec!["-", "abs", "floor", "ceil"]);
-        prop_oneof![
-            6 => (inner.clone(), binary, inner.clone()).prop_map(|(a, operator, b)| format!("({a}) {operator} ({b})")),
-            1 => (unary, inner.clone()).prop_map(|(function, a)| format!("{function}({a})")),
-            1 => (inner.clone(), inner.clone()).prop_map(|(a, b)| format!("gcd({a}, {b})")),
-            1 => (inner.clone(), 0_u32..70, 1_u64..1000).prop_map(|(a, power, m)| format!("(({a}) ^ {power}) % {m}")),
-            1 => (inner.clone(), inner.clone(), inner).prop_map(|(a, b, c)| format!("powmod({a}, {b}, {c})")),
-        ]
-    })
-}
-
-fn body() -> impl Strategy<Value = String> {
-    let comparison = prop::sample::select(vec!["==", "!=", "<", "<=", ">", ">="]);
-    let atom = prop_oneof![
-        4 => (term(), comparison, term()).prop_map(|(a, operator, b)| format!("{a} {operator} {b}")),
-        1 => term().prop_map(|a| format!("is_prime({a})")),
-    ];
-    atom.prop_recursive(2, 4, 2, |inner| {
-        let connective = prop::sample::select(vec!["and", "or"]);
-        prop_oneof![
-            (inner.clone(), connective, inner.clone()).prop_map(|(a, word, b)| format!("({a}) {word} ({b})")),
-            inner.prop_map(|a| format!("not ({a})")),
-        ]
-    })
-}
-
-fn firsts() -> impl Strategy<Value = i128> {
-    prop_oneof![
-        3 => -20_i128..20,
-        1 => Just(i128::MAX - 100),
-        1 => Just(i128::MIN),
-        1 => Just((1_i128 << 62) - 30),
-        1 => Just((1_i128 << 63) - 30),
-        1 => Just(-(1_i128 << 63) - 30),
-        1 => Just((1_i128 << 64) - 30),
-        1 => any::<i64>().prop_map(i128::from),
-    ]
-}
-
-/// Returns random bodies that the kernel supports, each with a first value.
-fn random_bodies(count: usize) -> Vec<(String, i128)> {
-    let mut runner = TestRunner::default();
-    let bodies = proptest::collection::vec((body(), firsts()), count);
-    let generated = bodies.new_tree(&mut runner).expect("no filter").current();
-    let has_kernel = |body: &str| parse_body(body, "n").expect("a body").has_kernel();
-    generated.into_iter().filter(|(body, _)| has_kernel(body)).collect()
-}
-
-#[test]
-fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
-    let control = Control::default();
-    let mut settled = 0;
-    for (body, first) in random_bodies(3000) {
-        let task = scan_of(&body, first, 3);
-        for routine in scan::routines(&task, task.first..=task.last) {
-            let code = LaneCode::new(&routine);
-            for offset in 0..3 {
-                let run = PointRun { outer: Vec::new(), first: first + i128::from(offset), length: 1 };
-                let result = code.run(&[run], 0, &control).expect("not cancelled");
-                if result.set_aside.is_empty() {
-                    settled += 1;
-                    assert_eq!(
-                        PointRunReport::Settled(result.totals),
-                        exact_report(&task, offset, 1),
-                        "{body} from {first}"
-                    );
-                }
-            }
-        }
-    }
-    assert!(settled > 1500, "only {settled} settled");
-}
-
 /// Compares at least `count` random bodies, and goes on until the GPU has settled a quarter of their work.
 /// A comparison of deferred work shows nothing. The GPU defers about two thirds, and by chance all of a few bodies.
 fn compare_bodies(count: usize, settled_percent: impl Fn(&str, i128) -> usize) {
@@ -200,23 +93,13 @@ fn compare_bodies(count: usize, settled_percent: impl Fn(&str, i128) -> usize) {
     panic!("the GPU settled only {} % of {} bodies", percent_sum / bodies.len(), bodies.len());
 }
 
-fn compare_kernels(count: usize) {
+#[test]
+fn kernels_match_exact_arithmetic() {
     let runs = each_and_all(70);
-    compare_bodies(count, |body, first| {
+    compare_bodies(test_scale::cases(6), |body, first| {
         let deferred = compare(body, first, &runs);
         100 * (runs.len() - deferred) / runs.len()
     });
-}
-
-#[test]
-fn kernels_match_exact_arithmetic() {
-    compare_kernels(6);
-}
-
-#[test]
-#[ignore = "long: a minute"]
-fn many_kernels_match_exact_arithmetic() {
-    compare_kernels(150);
 }
 
 #[test]
@@ -234,26 +117,16 @@ fn counts_and_sums_match_at_any_dispatch_size() {
     }
 }
 
-fn compare_answers(count: usize) {
+#[test]
+fn the_engine_matches_the_cpu() {
     for engine in engines() {
-        compare_bodies(count, |body, first| {
+        compare_bodies(test_scale::cases(10), |body, first| {
             let task = range(body, first, first.saturating_add(90));
             let Some(answer) = on_gpu(engine, &task) else { return 0 };
             assert_eq!(answer, on_cpu(&task), "{} ({}): {body}", engine.variant(), first);
             100
         });
     }
-}
-
-#[test]
-fn the_engine_matches_the_cpu() {
-    compare_answers(6);
-}
-
-#[test]
-#[ignore = "long: a minute"]
-fn the_engine_matches_the_cpu_on_many_bodies() {
-    compare_answers(250);
 }
 
 #[test]
@@ -384,7 +257,7 @@ fn compare_long_bodies(count: usize) {
 
 #[test]
 fn random_bodies_with_the_longest_loops_match_the_general_evaluator() {
-    compare_long_bodies(2);
+    compare_long_bodies(test_scale::cases(2));
 }
 
 #[test]

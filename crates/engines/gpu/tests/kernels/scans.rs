@@ -1,8 +1,6 @@
 //! Checks scans on the GPU against exact arithmetic: every goal, several variables, loops and their bounds, and which
 //! tasks the engine leaves to the CPU.
 
-use std::ops::Range;
-
 use arithmetic::control::Control;
 use evaluator::{
     routine::PointRun,
@@ -58,11 +56,12 @@ fn checked_counts(engine: &GpuEngine, task: &ScanTask, expected: &[ScannedBlock]
     Some((accelerator.settled_points(), accelerator.deferred_points()))
 }
 
-fn compare_random_statements(seeds: Range<u64>) {
+#[test]
+fn random_statements_match_exact_arithmetic() {
     const POINTS: u32 = 160;
     let mut statements = 0;
     let mut mostly_settled = 0;
-    for task in seeds.map(|seed| random_task(seed, POINTS)) {
+    for task in (0..test_scale::at_least(16)).map(|seed| random_task(seed, POINTS)) {
         let expected = exact_blocks(&task);
         for engine in engines() {
             let counts = checked_counts(engine, &task, &expected);
@@ -72,17 +71,6 @@ fn compare_random_statements(seeds: Range<u64>) {
     }
     println!("the GPU settled most points in {mostly_settled} of {statements} scans");
     assert!(3 * mostly_settled >= 2 * statements);
-}
-
-#[test]
-fn random_statements_match_exact_arithmetic() {
-    compare_random_statements(0..16);
-}
-
-#[test]
-#[ignore = "long: two minutes"]
-fn many_random_statements_match_exact_arithmetic() {
-    compare_random_statements(16..400);
 }
 
 #[test]

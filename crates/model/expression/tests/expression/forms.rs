@@ -331,6 +331,8 @@ fn a_long_hexadecimal_number_has_its_decimal_digits() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_number_is_the_same_in_each_base(value in any::<u128>(), shift in 0_u32..128) {
         let value = value >> shift;

@@ -334,6 +334,8 @@ fn term() -> impl Strategy<Value = (String, String)> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_written_tree_comes_back_as_its_own_postfix((text, expected) in term()) {
         prop_assert_eq!(postfix(&text), expected);

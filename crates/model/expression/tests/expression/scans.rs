@@ -147,6 +147,8 @@ fn the_box_has_the_leading_variables_with_constant_bounds() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_folded_quotient_rounds_down(dividend in -99_i128..99, divisor in -9_i128..9) {
         prop_assume!(divisor != 0);

@@ -224,6 +224,8 @@ fn printed() -> impl Strategy<Value = String> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_printed_expression_is_unambiguous(left in printed(), right in printed(), sign in prop::sample::select(
         vec!["==", "!=", "<", "<=", ">", ">="],

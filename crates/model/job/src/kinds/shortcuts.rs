@@ -71,7 +71,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(2000))]
+        #![proptest_config(test_scale::property(2000))]
 
         #[test]
         fn borrowed_digits_match_the_decoded_ones(

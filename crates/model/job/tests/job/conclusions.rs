@@ -233,6 +233,8 @@ fn a_conclusion_is_bounded_and_has_no_control_characters() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn good_news_needs_a_good_answer_to_every_line(
         answers in prop::collection::vec(

@@ -79,6 +79,8 @@ fn a_wrong_partial_sum_is_described_by_its_terms() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn the_tasks_of_every_window_are_valid_and_cover_each_term_once(
         number in 0..HexConstant::ALL.len(),

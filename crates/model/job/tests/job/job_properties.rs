@@ -178,7 +178,7 @@ fn methods(work: &Work) -> job::policy::TaskMethods {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(512))]
+    #![proptest_config(test_scale::property(512))]
 
     #[test]
     fn a_written_job_is_read_back(

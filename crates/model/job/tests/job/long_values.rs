@@ -71,6 +71,8 @@ fn a_value_beyond_32_bits_has_its_own_header_and_no_shorter_one_may_use_it() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn values_that_are_read_in_parts_differ_where_whole_ones_do(
         accepted in "[0-9]{1,30}\\.[0-9]{1,300}",

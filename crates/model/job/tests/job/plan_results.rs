@@ -294,6 +294,8 @@ fn reference_answer(pieces: &[Option<Outcome>]) -> &'static str {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn joined_pieces_answer_for_the_whole_range(kinds in prop::collection::vec(0..12_u8, 4)) {
         let pieces: Vec<Option<Outcome>> = kinds.iter().enumerate().map(|(number, kind)| {

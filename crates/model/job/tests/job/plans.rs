@@ -363,7 +363,7 @@ fn line() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(test_scale::property(64))]
 
     #[test]
     fn every_expression_is_in_exactly_one_place_in_order(lines in prop::collection::vec(line(), 1..200), has_scans: bool) {

@@ -401,6 +401,8 @@ fn any_run() -> impl Strategy<Value = Run> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn any_run_is_falsified_described_and_no_longer_than_it_counts(run in any_run(), other in any_run()) {
         let outcome = Outcome::from(vec![run.clone()]);

@@ -239,7 +239,7 @@ fn only_a_job_that_needs_nothing_new_is_planned_for_earlier_releases() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(test_scale::property(64))]
 
     #[test]
     fn the_blocks_of_all_tasks_cover_every_position_once(

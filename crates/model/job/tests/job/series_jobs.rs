@@ -128,6 +128,8 @@ fn polynomial() -> impl Strategy<Value = String> {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_written_polynomial_is_read_back(text in polynomial()) {
         let polynomial = Polynomial::parse(&text).unwrap();

@@ -96,6 +96,8 @@ fn an_expression_file_is_normalized_with_warnings() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_number_in_groups_is_answered_with_the_number_that_is_read(number in 1_000_u64..=1_000_000_000) {
         let grouped = wire::thousands::with_commas(number);

@@ -188,6 +188,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn the_proof_yields_the_root_and_matches_the_recursive_definition(
             size in 1_u64..200, picks in prop::collection::btree_set(0_u64..200, 1..40),

@@ -320,6 +320,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn the_bound_is_above_the_mean_and_at_most_all(
             right in 0u64..=u64::MAX, wrong in 0u64..=u64::MAX, small in 0u64..1000,

@@ -92,6 +92,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn whole_ranges_change_it_as_their_numbers_do(
             steps in prop::collection::vec((any::<bool>(), 0u64..30, 0u64..30), 0..12),

@@ -46,6 +46,7 @@ fn forged(keys: &str, answers: Version) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_stage_on_an_invented_input_is_refused() {
     for keys in [CHAIN, FOLD] {
         let honest = voted(keys, Version::Third, &true_answer(1)).certificate();
@@ -58,6 +59,7 @@ fn a_stage_on_an_invented_input_is_refused() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn an_older_certificate_holds_with_an_invented_input_and_its_findings_count_such_tasks() {
     for (keys, unnamed_inputs) in [(CHAIN, 2), (FOLD, 1)] {
         let forged = forged(keys, Version::Second);
@@ -67,6 +69,7 @@ fn an_older_certificate_holds_with_an_invented_input_and_its_findings_count_such
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_stage_that_was_voted_on_before_its_input_is_refused() {
     let mut scenario = begin(CHAIN, Version::Third);
     for index in [0, 2, 1] {
@@ -78,6 +81,7 @@ fn a_stage_that_was_voted_on_before_its_input_is_refused() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn both_verifiers_derive_folds_of_folds_and_of_undecided_tasks() {
     let mut scenario = begin("fold = true\nfirst = 1\nlast = 258\nbatch = 1\n", Version::Third);
     for index in 0..scenario.plan.tasks() {

@@ -37,6 +37,7 @@ pub(crate) fn rotated() -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn both_verifiers_accept_a_chain_and_name_the_retired_keys() {
     for (bytes, changes) in [(rotated(), 2), (certificate(102, vec![alone(100, 102)]), 1)] {
         assert_eq!(bytes[11], 3);
@@ -87,6 +88,7 @@ fn trust_in_the_new_key_covers_nothing_that_a_retired_key_signed() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn both_verifiers_refuse_a_falsified_chain() {
     let good = || approved(100, 102, &[50, 51]);
     let other = approved(100, 101, &[50, 51]);
@@ -117,6 +119,7 @@ fn both_verifiers_refuse_a_falsified_chain() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn both_verifiers_refuse_a_version_that_does_not_fit_the_preamble() {
     let cosigned = digits().certificate_of(&worker(102), Some(&[50]), Vec::new());
     for (own, original) in [(1, certificate(102, Vec::new())), (2, cosigned), (3, rotated())] {

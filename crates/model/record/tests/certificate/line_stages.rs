@@ -334,6 +334,7 @@ fn mixed_lines() -> String {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn the_stages_of_a_job_keep_its_version() {
     let lines = "1 + sum(n in 1..=10^4: n)";
     let [earlier, newest] = [Version::Seventh, Version::NEWEST].map(|answers| {
@@ -343,6 +344,7 @@ fn the_stages_of_a_job_keep_its_version() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn both_verifiers_derive_the_stages_and_the_answers_keep_their_order() {
     for keys in ["hits = 3", "hits = 3\ntasks = 3\nbatch = 2\nwork = 2"] {
         let job = GrowingJob::begin(keys, &mixed_lines(), Workers::default());
@@ -360,6 +362,7 @@ fn an_assembler_without_a_ledger_derives_the_same_stages() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn both_verifiers_combine_the_blocks_of_each_reducer_alike() {
     let forms = ["sum", "product", "min", "max", "last"];
     let lines =
@@ -421,6 +424,7 @@ fn a_line_that_needs_too_many_stages_is_refused() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_scan_with_a_missing_outcome_ends_without_an_answer() {
     let workers = Workers { failing_position: Some(6000), ..Workers::default() };
     let lines = [TWO_SUMS, RECURRENCE, "1 + sum(n in 1..=10^30: n)"].join("\n");
@@ -430,6 +434,7 @@ fn a_scan_with_a_missing_outcome_ends_without_an_answer() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_job_that_is_stopped_between_stages_shows_what_it_has_found() {
     let is_late = |action: &LineAction| matches!(action, LineAction::Points(span, _) if span.first > 6000);
     let scenario = GrowingJob::of(&[OPEN_FIND, POLYA].join("\n")).until(is_late).ended(JobState::Abandoned);
@@ -453,6 +458,7 @@ fn assert_forgery_is_refused(line: &str, forge: impl Fn(&mut LineAction) -> bool
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_certificate_with_a_wrong_start_does_not_hold() {
     for line in [POLYA, MERTENS, RECURRENCE] {
         assert_forgery_is_refused(line, |action| {
@@ -467,6 +473,7 @@ fn a_certificate_with_a_wrong_start_does_not_hold() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_certificate_that_skips_a_stretch_does_not_hold() {
     for line in [POLYA, OPEN_ALL, OPEN_FIND] {
         assert_forgery_is_refused(line, |action| {
@@ -478,6 +485,7 @@ fn a_certificate_that_skips_a_stretch_does_not_hold() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_certificate_with_a_wrong_known_result_does_not_hold() {
     type Change = fn(&mut KnownScan);
     let changes: [(&str, Change); 3] = [
@@ -495,6 +503,7 @@ fn a_certificate_with_a_wrong_known_result_does_not_hold() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_job_that_ends_before_its_last_stage_does_not_hold() {
     let job = GrowingJob::of(POLYA).until(|action| matches!(action, LineAction::Resume(_)));
     let number = job.scenario.plan.stages().len() + 1;
@@ -506,6 +515,7 @@ fn a_job_that_ends_before_its_last_stage_does_not_hold() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_line_gets_no_answer_from_stages_that_follow_a_lost_outcome() {
     let mut scenario = GrowingJob::of(POLYA).until(|_| false).ended(JobState::Reconciled);
     scenario.outcomes[2] = None;

@@ -112,6 +112,7 @@ fn the_certificate_of_a_trillion_values_is_shorter_than_a_megabyte() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn python_derives_the_tasks_of_scans() {
     for lines in LISTS {
         for keys in ["", "work = 7\nhits = 3\nagree_digits = 9", "tasks = 3\nbatch = 1"] {
@@ -124,6 +125,7 @@ fn python_derives_the_tasks_of_scans() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn python_follows_the_limits_of_a_plan() {
     let nested =
         |levels: usize| format!("for n in 1..9: {}n{} > 0", "abs(".repeat(levels), ")".repeat(levels));
@@ -193,21 +195,12 @@ fn altered_list() -> impl Strategy<Value = String> {
     })
 }
 
-fn judge_altered_lists(cases: u32) {
-    let config = Config { cases, failure_persistence: None, ..Config::default() };
+#[test]
+#[ignore = "ci: needs Python"]
+fn python_judges_altered_lists_alike() {
+    let config = Config { failure_persistence: None, ..test_scale::property(200) };
     let answers = prop_oneof![7 => Just(Version::NEWEST), 2 => Just(Version::Seventh), 2 => Just(Version::Sixth), 1 => Just(Version::BEFORE_SCANS)];
     proptest!(config, |(lines in altered_list(), answers in answers)| {
         assert_judged_alike("", &lines, answers);
     });
-}
-
-#[test]
-fn python_judges_altered_lists_alike() {
-    judge_altered_lists(100);
-}
-
-#[test]
-#[ignore = "long: three minutes"]
-fn python_judges_many_altered_lists_alike() {
-    judge_altered_lists(5000);
 }

@@ -58,6 +58,7 @@ fn certificate(signer: u8, duration_ms: u64) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn both_verifiers_accept_a_screening_of_any_duration() {
     for duration_ms in [0, 999, 90_500, 86_400_000, 604_799_999] {
         let certificate = certificate(2, duration_ms);
@@ -68,6 +69,7 @@ fn both_verifiers_accept_a_screening_of_any_duration() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
 fn a_report_that_another_worker_signed_is_refused() {
     let certificate = certificate(3, 1000);
     let fault = check(&certificate).expect_err("worker 3 speaks for worker 2");

@@ -89,6 +89,8 @@ fn a_ballot_cannot_use_the_proof_of_another_in_its_bundle() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_signed_ballot_with_any_byte_changed_is_not_authentic(
         size in 1_u64..9, pick: prop::sample::Index, place: prop::sample::Index, bit in 0_u8..8,
@@ -164,6 +166,8 @@ fn a_bundle_with_a_name_over_the_limit_is_refused_before_it_is_copied() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn no_changed_byte_makes_a_bundle_yield_another_ballot(size in 1_u64..6, at: prop::sample::Index, flip in 1_u8..) {
         let bundle = BallotBundle::sign(items(size), &key(1));

@@ -110,6 +110,8 @@ fn an_oversized_tree_is_rejected_before_any_work() {
 }
 
 proptest! {
+    #![proptest_config(test_scale::property(256))]
+
     #[test]
     fn a_path_that_was_changed_anywhere_proves_nothing(
         size in 1_u64..70, pick: prop::sample::Index, place: prop::sample::Index, bit in 0_u8..8,

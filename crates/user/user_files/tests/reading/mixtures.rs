@@ -186,7 +186,7 @@ fn constant(seed: u64) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..test_scale::property(256) })]
 
     #[test]
     fn right_digits_are_never_wrong_and_never_left_out(layout in layouts(), seed: u64, count in 100..400_usize) {

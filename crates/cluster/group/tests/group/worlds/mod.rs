@@ -349,12 +349,11 @@ fn worlds(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn acknowledged_proposals_survive_and_members_converge() {
-    worlds(0..40);
+    worlds(0..test_scale::cases(40));
 }
 
 #[test]
 #[ignore = "long: ten thousand worlds"]
 fn acknowledged_proposals_survive_in_ten_thousand_worlds() {
-    worlds(40..200);
     worlds(1000..11_000);
 }

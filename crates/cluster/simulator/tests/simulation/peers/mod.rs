@@ -51,9 +51,8 @@ fn a_campaign_meets_every_scenario_and_violates_nothing() {
 }
 
 #[test]
-#[ignore = "long: half a minute"]
-fn a_large_campaign_violates_nothing() {
-    clean_campaign(1000, 5000);
+fn further_worlds_violate_nothing() {
+    clean_campaign(1000, test_scale::cases(200));
 }
 
 #[test]

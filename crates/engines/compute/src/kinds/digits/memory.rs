@@ -1,7 +1,7 @@
 //! Bounds the memory needed to compute or audit decimals, before the work starts.
 //!
 //! A formula needs a fixed number of bytes for each digit of a huge value. Shorter values take more for each digit,
-//! because they trade memory for time (`thresholds.rs`). `cargo bench --bench memory` compares the peak resident memory
+//! because they trade memory for time (`thresholds.rs`). The benchmark `memory` compares the peak resident memory
 //! of every formula with its bound.
 
 use std::num::NonZeroUsize;

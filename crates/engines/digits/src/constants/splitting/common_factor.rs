@@ -182,6 +182,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn the_factor_divides_every_node_with_enough_terms(
             [p, q, a, b] in [polynomial(), polynomial(), polynomial(), polynomial()],

@@ -140,7 +140,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(20_000))]
+        #![proptest_config(test_scale::property(20_000))]
 
         #[test]
         fn a_divisor_in_a_class_is_found_wherever_there_is_one(

@@ -152,6 +152,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn texts_are_encoded_and_read_as_a_list_of_strings(list in prop::collection::vec("\\PC{0,40}", 0..40)) {
             let texts: PackedStrings = list.iter().map(String::as_str).collect();

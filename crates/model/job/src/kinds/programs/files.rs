@@ -171,6 +171,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn packed_files_unpack_unchanged(
             program in prop::collection::vec(any::<u8>(), 1..90),

@@ -109,6 +109,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn every_run_is_in_one_task_and_every_output_but_the_last_is_folded_once(
             (runs, batch) in (1..300_000_u64, 1..50_u32),

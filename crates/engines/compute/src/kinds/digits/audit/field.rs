@@ -188,6 +188,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(test_scale::property(256))]
+
         #[test]
         fn limbs_reduced_in_parts_have_the_residues_of_gmp(
             limbs in prop::collection::vec(any::<u64>(), 0..200),

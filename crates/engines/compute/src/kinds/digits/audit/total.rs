@@ -138,7 +138,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(3000))]
+        #![proptest_config(test_scale::property(3000))]
 
         #[test]
         fn sums_and_their_multiples_are_those_of_gmp(

@@ -8,19 +8,16 @@ use gpu::{
     ScanShader, Shader, Variant, WORKGROUP_INVOCATIONS, screening::ScreeningKernel,
     translation::SpecialisedKernel,
 };
+use job::expressions::ScanTask;
 use naga::{
     AddressSpace, BinaryOperator, Expression, Module, ScalarKind, TypeInner,
     valid::{Capabilities, ValidationFlags, Validator},
 };
 
-use crate::random_statements::{random_task, whole_task};
-
-/// The source of a shader in one variant.
-pub(crate) struct NamedSource {
-    pub(crate) name: String,
-    pub(crate) variant: Variant,
-    pub(crate) text: String,
-}
+use crate::{
+    random_statements::whole_task,
+    samples::sources::{NamedSource, generated_sources},
+};
 
 fn parse(name: &str, source: &str) -> Module {
     assert!(!source.contains("//!include"), "{name}: unresolved include");
@@ -30,36 +27,6 @@ fn parse(name: &str, source: &str) -> Module {
 
 fn parsed(shader: Shader, variant: Variant) -> Module {
     parse(shader.name(), &shader.source(variant))
-}
-
-/// Returns generated shaders with every goal, both checksums and every function, and those of `random` random statements.
-pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
-    let statements = [
-        "for n in -9..=2^40 if is_square(n): gcd(n, n^3) + gcd(n, 6) + jacobi(n, 7) > powmod(n, 5, n^2) or is_prime(n)",
-        "find a in 1..=10^7, b in a..=a + 9999: is_prime(a) and powmod(2, a, b) == gcd(a, b) + digit_sum(a // b)",
-        "max(n in 1..=10^9: totient(n) + sigma(n, 2) * moebius(n) - next_prime(n) + 2^(n % 99) // (n^3 + 1))",
-        "sum(n in 1..=10^9: steps(x = n, x != 1, if(x % 2 == 0, x / 2, 3*x + 1)))",
-        "count(n in 1..=2^50: is_prime(n) and is_prime(6*n + 1) and (2^n + fib(n)) % n^2 < next_prime(n))",
-        "sum(n in -2^70..=2^70: omega(3*n) + kronecker(n, n + 9) * iroot(n, 3) + valuation(n, 6) + ilog(n, 7) + n^3)",
-    ];
-    let tasks = statements.map(whole_task).into_iter().chain((0..random).map(|seed| random_task(seed, 40)));
-    let widest = |task: job::expressions::ScanTask| scan::routines(&task, task.first..=task.last).pop();
-    let mut routines: Vec<_> = tasks.filter_map(widest).collect();
-    routines[0].checksum = evaluator::routine::ChecksumKind::Mixed;
-    let mut sources = Vec::new();
-    for (index, routine) in routines.iter().enumerate() {
-        for variant in Variant::ALL {
-            let shader = ScanShader::generate(routine, variant);
-            assert!(shader.is_some() || index >= statements.len(), "{}", statements[index]);
-            let name = format!("scan {index} ({variant})");
-            sources.extend(shader.map(|shader| NamedSource {
-                name,
-                variant,
-                text: shader.source().to_owned(),
-            }));
-        }
-    }
-    sources
 }
 
 /// Returns every shader file and many generated shaders, each with its name and variant.
@@ -72,7 +39,7 @@ fn all() -> &'static [(String, Variant, Module)] {
                 text: shader.source(variant),
             })
         });
-        let sources = files.chain(generated_sources(60));
+        let sources = files.chain(generated_sources(test_scale::cases(60)));
         sources
             .map(|source| (source.name.clone(), source.variant, parse(&source.name, &source.text)))
             .collect()
@@ -366,4 +333,43 @@ fn the_deepest_nesting_of_long_branches_gives_a_valid_shader() {
         .expect("valid")
         .to_spirv()
         .expect("naga writes SPIR-V");
+}
+
+#[test]
+fn each_kernel_that_the_rule_promises_can_be_generated() {
+    let mut longest = 0;
+    for term in [
+        "fib(n + K) % m",
+        "(n + K)^(n + 1) % m",
+        "(2^(n + K) * n * n + n - fib(n)^n) % m",
+        "previous_prime(n + K)",
+        "omega(n + K) + big_omega(n - K)",
+        "valuation(n + K, m)",
+        "kronecker(n + K, m)",
+        "iroot(n + K, 15) + iroot(n, m + K)",
+        "ilog(n + K, m)",
+        "digit_sum(n + K, m)",
+        "max(d in digits(n + K, m): d)",
+        "max(d in [K, m, n] if d > 0, k in 1..=3 with s = 0 then s + k: s + first(j in K..: j % 3 == 0))",
+        "if(is_power(n + K, 15) == (n > K), numerator(n), denominator(n))",
+    ] {
+        for count in 1.. {
+            let terms: Vec<_> =
+                (1..=count).map(|k| format!("({})", term.replace('K', &k.to_string()))).collect();
+            let whole = whole_task(&format!(
+                "for m in 2^126..=2^126 + 1, n in -2^100..=2^125: {} > 0",
+                terms.join(" + ")
+            ));
+            if !whole.scan().is_some_and(expression::Scan::has_kernel) {
+                assert!(count > 1, "{term}");
+                break;
+            }
+            longest = longest.max(count);
+            let positions = 0..=whole.last;
+            let routines = scan::routines(&ScanTask { last: 0, ..whole }, positions);
+            let shader = routines.last().and_then(|routine| ScanShader::generate(routine, Variant::Base));
+            assert!(shader.is_some(), "{count} of {term}");
+        }
+    }
+    assert!(longest > 8);
 }

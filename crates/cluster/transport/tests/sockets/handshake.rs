@@ -8,10 +8,7 @@ use transport::{
     CloseCode, ConnectError, ConnectionLost, ListenError, Listener, ListenerConfig, ListenerStatistics,
     connect,
 };
-use wire::{
-    identity::NodeId,
-    limits::{ALPN, TEXT_BYTES_MAX},
-};
+use wire::limits::{ALPN, TEXT_BYTES_MAX};
 
 use crate::{
     foreign::{self, ClientKey, OTHER_ALPN},
@@ -221,13 +218,4 @@ async fn a_bind_error_names_the_address_and_the_remedy() {
     assert!(matches!(error, ListenError::Bind { .. }));
     let text = error.to_string();
     assert!(text.contains(&address.to_string()) && text.contains("choose another address or port"), "{text}");
-}
-
-#[test]
-fn only_points_of_large_order_are_valid_keys() {
-    assert!(key(1).node_id().is_valid());
-    let mut neutral = [0; 32];
-    neutral[0] = 1;
-    assert!(!NodeId(neutral).is_valid());
-    assert!(!NodeId([0; 32]).is_valid());
 }

@@ -31,7 +31,7 @@ fn planned() -> Submitted {
 }
 
 #[test]
-#[ignore = "prints figures; `cargo test -p quorate-coordinator --test ledger -- --ignored figures --nocapture`"]
+#[ignore = "long: prints figures; `cargo test --test server -- --ignored figures --nocapture`"]
 fn figures_of_commits_reading_opening_and_verification() {
     let job = planned().job;
     // Sign the ballots before timing starts.
@@ -102,7 +102,7 @@ fn figures_of_commits_reading_opening_and_verification() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "prints figures; `cargo test -p quorate-coordinator --test ledger -- --ignored figures --nocapture`"]
+#[ignore = "long: prints figures; `cargo test --test server -- --ignored figures --nocapture`"]
 async fn figures_of_a_start_after_many_verdicts() {
     const TASKS: u64 = 200_000;
     let folder = tempfile::tempdir().expect("a folder");

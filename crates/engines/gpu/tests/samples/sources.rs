@@ -1,0 +1,43 @@
+//! Generates the shaders of sample statements.
+
+use evaluator::scan;
+use gpu::{ScanShader, Variant};
+
+use crate::random_statements::{random_task, whole_task};
+
+/// The source of a shader in one variant.
+pub(crate) struct NamedSource {
+    pub(crate) name: String,
+    pub(crate) variant: Variant,
+    pub(crate) text: String,
+}
+
+/// Returns generated shaders with every goal, both checksums and every function, and those of `random` random statements.
+pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
+    let statements = [
+        "for n in -9..=2^40 if is_square(n): gcd(n, n^3) + gcd(n, 6) + jacobi(n, 7) > powmod(n, 5, n^2) or is_prime(n)",
+        "find a in 1..=10^7, b in a..=a + 9999: is_prime(a) and powmod(2, a, b) == gcd(a, b) + digit_sum(a // b)",
+        "max(n in 1..=10^9: totient(n) + sigma(n, 2) * moebius(n) - next_prime(n) + 2^(n % 99) // (n^3 + 1))",
+        "sum(n in 1..=10^9: steps(x = n, x != 1, if(x % 2 == 0, x / 2, 3*x + 1)))",
+        "count(n in 1..=2^50: is_prime(n) and is_prime(6*n + 1) and (2^n + fib(n)) % n^2 < next_prime(n))",
+        "sum(n in -2^70..=2^70: omega(3*n) + kronecker(n, n + 9) * iroot(n, 3) + valuation(n, 6) + ilog(n, 7) + n^3)",
+    ];
+    let tasks = statements.map(whole_task).into_iter().chain((0..random).map(|seed| random_task(seed, 40)));
+    let widest = |task: job::expressions::ScanTask| scan::routines(&task, task.first..=task.last).pop();
+    let mut routines: Vec<_> = tasks.filter_map(widest).collect();
+    routines[0].checksum = evaluator::routine::ChecksumKind::Mixed;
+    let mut sources = Vec::new();
+    for (index, routine) in routines.iter().enumerate() {
+        for variant in Variant::ALL {
+            let shader = ScanShader::generate(routine, variant);
+            assert!(shader.is_some() || index >= statements.len(), "{}", statements[index]);
+            let name = format!("scan {index}");
+            sources.extend(shader.map(|shader| NamedSource {
+                name,
+                variant,
+                text: shader.source().to_owned(),
+            }));
+        }
+    }
+    sources
+}
