@@ -64,9 +64,9 @@ impl SelectionForecast {
         let may_be_attempt = !self.has_other_integer_part && self.comparable <= CLAIM_NUMBERS_MAX;
         let may_be_longest =
             sink.count() > self.longest || sink.count() == self.longest && self.ties <= CLAIM_NUMBERS_MAX;
-        sink.count() == 0
-            || self.selected > CLAIM_NUMBERS_MAX
-            || !may_be_attempt && !may_be_longest && sink.kinship() == Kinship::Unknown
+        // A recognised number may gain digits when its point moves, so the count rules out only an unknown one.
+        let is_too_short = sink.count() == 0 || !may_be_attempt && !may_be_longest;
+        self.selected > CLAIM_NUMBERS_MAX || is_too_short && sink.kinship() == Kinship::Unknown
     }
 }
 

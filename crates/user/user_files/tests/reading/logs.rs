@@ -1,6 +1,9 @@
 //! Reads texts with thousands of numbers. A reader that examines the lines ahead again for each number needs
 //! quadratic or cubic time for these.
 
+use job::digits::Constant;
+use user_files::digit_file;
+
 use crate::{PI, assert_all, random_decimals, read_text};
 
 /// Returns digits that differ from row to row.
@@ -62,4 +65,14 @@ fn a_log_that_repeats_the_constant_too_often_is_refused() {
 fn lines_that_each_offer_a_better_start_are_passed_over() {
     let found = read_text(&below_pi(&"4.1415000000\n".repeat(500)));
     assert_eq!(found, format!("3.{PI}"));
+}
+
+#[test]
+fn a_constant_with_all_digits_before_its_point_records_the_groups_below() {
+    let text = "3141592653.\n589,793,238\n";
+    let file =
+        digit_file::read_from(text.as_bytes(), Constant::Pi, &mut |_, _, _| {}).expect("the file is read");
+    let form = file.numbers[0].as_ref().expect("the number is selected");
+    let passed: Vec<&str> = form.doubts.passed.iter().map(|group| group.digits.as_str()).collect();
+    assert_eq!(passed, ["589", "793", "238"]);
 }
