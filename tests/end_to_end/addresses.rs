@@ -173,7 +173,6 @@ fn a_clone_of_the_leader_ends_and_stays_out_while_its_original_is_away() {
 }
 
 #[test]
-#[ignore = "long: half a minute"]
 fn the_others_recognise_a_clone_that_cannot_reach_its_original() {
     let Some(mut cluster) = MovingCluster::of_three(SERVE) else { return };
     cluster.network.filter(HOSTS[3], FirewallRule::Outgoing("ip daddr 10.77.0.3 drop"));
@@ -197,7 +196,6 @@ fn the_others_recognise_a_clone_that_cannot_reach_its_original() {
 }
 
 #[test]
-#[ignore = "long: a minute"]
 fn running_members_move_alone_and_in_pairs() {
     for command in [PEER, SERVE] {
         let Some(cluster) = MovingCluster::of_three(command) else { return };
@@ -220,7 +218,6 @@ fn running_members_move_alone_and_in_pairs() {
 }
 
 #[test]
-#[ignore = "long: half a minute"]
 fn a_leader_that_cannot_be_called_resigns() {
     // The second rule drops only the handshakes of QUIC, and lets open connections go on.
     for rule in ["udp dport 7676 drop", "udp dport 7676 @th,64,1 1 drop"] {
@@ -232,7 +229,6 @@ fn a_leader_that_cannot_be_called_resigns() {
 }
 
 #[test]
-#[ignore = "long: half a minute"]
 fn where_all_addresses_are_new_the_error_names_the_command_that_helps() {
     let Some(mut cluster) = MovingCluster::of_three(PEER) else { return };
     for host in 0..3 {
@@ -269,7 +265,6 @@ fn a_founder_that_starts_before_its_network_can_be_joined() {
 }
 
 #[test]
-#[ignore = "long: twenty seconds"]
 fn a_new_peer_at_an_absent_voters_address_does_not_take_its_seat() {
     let Some(mut cluster) = MovingCluster::of_three(PEER) else { return };
     cluster.kill(2);
@@ -334,7 +329,6 @@ fn a_member_that_missed_a_change_of_the_key_is_found_by_one_that_has_moved() {
 }
 
 #[test]
-#[ignore = "long: half a minute"]
 fn a_member_that_has_moved_joins_a_new_generation_at_its_new_address() {
     let Some(mut cluster) = MovingCluster::of_three(PEER) else { return };
     cluster.kill(2);

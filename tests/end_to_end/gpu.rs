@@ -5,7 +5,7 @@
 
 use quorate_tests::{
     cluster::{Cluster, WorkerGpuUse, WorkerSpec, last_json},
-    process::{Process, command, run, succeeds},
+    process::{Process, command, printed, run, succeeds},
 };
 use serde_json::Value;
 
@@ -15,14 +15,13 @@ pub(crate) const HEX: &str =
 
 /// Returns whether the test must be skipped for lack of an adapter. Prints the adapter's name or the skip.
 pub(crate) fn no_adapter() -> bool {
-    let output = run(command("worker").args(["gpus", "--json"]));
-    if output.status.success() {
-        let listed = last_json(&String::from_utf8_lossy(&output.stdout));
-        println!("adapter: {}", listed["adapters"][0]["device"]);
+    // This refusal lists the adapters. `worker gpus` would also test and measure each of them.
+    let messages = printed(&run(command("worker").arg("--gpu=no such card")));
+    if let Some((_, adapters)) = messages.split_once("known are ") {
+        println!("adapters: {adapters}");
         return false;
     }
     let may_skip = std::env::var("QUORATE_GPU_TESTS").is_ok_and(|value| value == "skip");
-    let messages = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(may_skip, "{messages}; or set QUORATE_GPU_TESTS=skip to let the GPU tests pass without one");
     println!("SKIPPED: no GPU adapter, and QUORATE_GPU_TESTS=skip");
     true
@@ -104,7 +103,6 @@ fn a_task_without_a_kernel_runs_on_the_cpu_and_its_ballot_says_so() {
 }
 
 #[test]
-#[ignore = "long: a minute on a software adapter"]
 fn decimals_are_computed_on_the_card_and_stay_correct_on_a_faulty_gpu() {
     if no_adapter() {
         return;

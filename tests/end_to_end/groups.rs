@@ -10,7 +10,7 @@ use quorate_tests::{
 };
 use serde_json::Value;
 
-/// The default number of times that the leader is killed. The long test raises it with `QUORATE_KILLS`.
+/// The default number of times that the leader is killed. `QUORATE_KILLS` gives another.
 const KILLS: usize = 10;
 
 /// Starts submitting a job that [`write_checks`] has written.
@@ -41,7 +41,6 @@ fn accepted_tasks(group: &CoordinatorGroup, name: &str) -> u64 {
 }
 
 #[test]
-#[ignore = "long: a minute"]
 fn the_leader_is_killed_repeatedly_and_nothing_acknowledged_is_lost() {
     let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);

@@ -190,7 +190,6 @@ fn an_address_belongs_to_the_peer_that_answers_there() {
 }
 
 #[test]
-#[ignore = "long: five seconds"]
 fn the_peer_beyond_the_limit_is_refused_until_one_has_gone() {
     let leader = LeaderUnderTest::start();
     // A peer that reports a number is never dialled.

@@ -31,7 +31,6 @@ fn follower(cluster: &mut PeerCluster, roster: &Roster) -> usize {
 }
 
 #[test]
-#[ignore = "long: half a minute"]
 fn a_killed_voter_is_replaced_and_returns_to_a_lower_role() {
     let mut cluster = PeerCluster::start(5, &[]);
     let roster = cluster.wait_for_roles(3, 2, 0);
@@ -86,7 +85,6 @@ fn leaders_that_are_killed_in_turn_are_replaced_and_lose_no_verdict() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn a_vote_moves_to_a_new_zone() {
     let mut cluster = PeerCluster::new(&[]);
     for zone in ["attic", "attic", "cellar"] {
@@ -104,7 +102,6 @@ fn a_vote_moves_to_a_new_zone() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn a_revoked_voter_is_replaced_and_stays_out() {
     let mut cluster = PeerCluster::start(4, &[]);
     let roster = cluster.wait_for_roles(3, 1, 0);
@@ -125,7 +122,6 @@ fn a_revoked_voter_is_replaced_and_stays_out() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn a_voter_that_lost_its_disk_returns_at_its_address() {
     let mut cluster = PeerCluster::start(3, &[]);
     let roster = cluster.wait_for_roles(3, 0, 0);
@@ -181,7 +177,6 @@ fn peers_complete_a_group_of_fixed_members_and_leave_their_roles_alone() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn the_survivors_of_a_lost_group_join_the_peer_that_goes_on_alone() {
     let mut cluster = PeerCluster::start(3, &[]);
     cluster.wait_for_roles(3, 0, 0);

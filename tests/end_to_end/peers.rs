@@ -377,7 +377,6 @@ fn a_member_keeps_its_ledger_while_the_leader_lacks_an_archive() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn a_lost_voter_that_returns_forms_no_second_cluster() {
     let mut cluster = voter_and_reserve();
     output_of(&cluster, 0, &["propose", "kept", "told"]);
@@ -394,7 +393,6 @@ fn a_lost_voter_that_returns_forms_no_second_cluster() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn a_lost_voter_with_further_entries_keeps_them_and_only_computes() {
     let mut cluster = voter_and_reserve();
     cluster.kill(1);

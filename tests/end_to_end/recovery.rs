@@ -157,7 +157,6 @@ fn a_backup_a_copy_a_removed_and_a_revoked_member_stop_nobody() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn a_member_that_missed_a_revocation_returns_when_it_reaches_its_leader() {
     let mut group = settled_group(5);
     (3..5).for_each(|number| group.kill(number));
@@ -174,7 +173,6 @@ fn a_member_that_missed_a_revocation_returns_when_it_reaches_its_leader() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
 fn two_generations_that_reject_each_other_both_warn() {
     let mut group = settled_group(2);
     group.stop();

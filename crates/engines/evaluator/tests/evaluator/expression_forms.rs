@@ -111,7 +111,7 @@ fn the_examples_of_the_language_have_their_answers() {
 }
 
 #[test]
-#[ignore = "long: ten seconds"]
+#[ignore = "ci: takes ten seconds"]
 fn the_default_budget_covers_the_long_examples_and_ends_an_endless_one() {
     assert_answers(&[
         ("count(n in 1..=10^7: is_prime(n))", "664579"),

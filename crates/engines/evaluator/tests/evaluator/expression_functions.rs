@@ -181,7 +181,7 @@ fn earlier_versions_keep_their_limit_of_bits_and_their_zeta() {
 }
 
 #[test]
-#[ignore = "long: 3 s"]
+#[ignore = "ci: takes 3 s"]
 fn more_work_proves_a_mersenne_prime_of_44497_bits() {
     let text = "is_prime(2^44497 - 1)";
     assert!(ask(text).to_string().contains("work = 5"), "{}", ask(text));

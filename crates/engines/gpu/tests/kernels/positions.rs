@@ -49,13 +49,11 @@ fn pi_after_a_million_is_the_same_by_both_formulas_on_both_engines() {
 }
 
 #[test]
-#[ignore = "long: a minute on a software adapter"]
 fn pi_after_ten_million_is_the_same_by_both_formulas_on_both_engines() {
     assert_all_agree(10_000_000);
 }
 
 #[test]
-#[ignore = "long: a minute on a software adapter"]
 fn segments_of_pi_after_a_billion_are_the_same_on_every_path_and_variant() {
     let engines = engines();
     for formula in HexConstant::Pi.formulas() {
