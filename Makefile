@@ -84,7 +84,7 @@ RUN_TESTS := $(TEST_ENVIRONMENT) python3 scripts/run_tests.py \
 # Compiles the runtime to machine code before the tests compete for the processor. If that fails, they say why.
 COMPILE_PYTHON_RUNTIME := $(TEST_ENVIRONMENT) $(TARGET)/ci/worker compute sandbox/python/tests/nothing.py >/dev/null 2>&1
 
-PROFILE := dev
+PROFILE := test
 
 test: ## `cargo test`, which needs only the compiler, and a job on a GPU if there is an adapter
 	@scripts/setup test

@@ -163,6 +163,7 @@ fn a_test_leads_a_session_of_its_own() {
 fn the_first_tier_counts_its_tests_and_says_whether_a_gpu_ran() {
     let passes = "echo 'test result: ok. 12 passed; 0 failed; 3 ignored;'";
     let fails = "echo 'test result: FAILED. 0 passed; 1 failed; 0 ignored;'; exit 101";
+    let crashes = "echo \"  process didn't exit successfully: (signal: 6)\"; exit 101";
     let computes = "echo 'adapter: Moon'; echo 'test result: ok. 1 passed; 0 failed; 0 ignored;'";
     let skips = "echo 'SKIPPED: no moon'; echo 'test result: ok. 1 passed; 0 failed; 0 ignored;'";
     for (on_cpu, on_gpu, gpu_tests, succeeds, expected) in [
@@ -171,7 +172,7 @@ fn the_first_tier_counts_its_tests_and_says_whether_a_gpu_ran() {
         (passes, skips, "require", false, ["GPU: none ran", "the run has FAILED"]),
         (passes, fails, "", false, ["GPU: its test FAILED", "\n12 passed, 1 failed"]),
         (fails, computes, "", false, ["GPU: Moon computed", "\n1 passed, 1 failed"]),
-        ("exit 101", computes, "", false, ["GPU: Moon computed", "the run has FAILED"]),
+        (crashes, computes, "", false, ["\n1 passed, 1 failed", "the run has FAILED"]),
     ] {
         let folder = tempfile::tempdir().unwrap();
         let cargo = folder.path().join("cargo");
@@ -180,7 +181,7 @@ fn the_first_tier_counts_its_tests_and_says_whether_a_gpu_ran() {
         fs::set_permissions(&cargo, fs::Permissions::from_mode(0o755)).unwrap();
         let mut script = Command::new(repository::root().join("scripts/test"));
         script
-            .arg("dev")
+            .arg("test")
             .env("CARGO", cargo)
             .env("CARGO_TARGET_DIR", folder.path())
             .env("QUORATE_GPU_TESTS", gpu_tests);

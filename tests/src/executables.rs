@@ -49,9 +49,7 @@ fn build(selection: &[&str], folder: &Path) {
     cargo.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
     cargo.arg("build").args(selection);
     cargo.arg("--target-dir").arg(folder.parent().expect("the target directory"));
-    if folder_name != "debug" {
-        cargo.arg("--profile").arg(folder_name);
-    }
+    cargo.arg("--profile").arg(if folder_name == "debug" { "test".as_ref() } else { folder_name });
     // These describe the test's package. The build script of ring watches them, and would run again.
     for name in env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
         if name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") {

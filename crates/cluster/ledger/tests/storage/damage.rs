@@ -124,6 +124,11 @@ fn offsets(file: &[u8], stride: usize) -> impl Iterator<Item = usize> + '_ {
     (0..file.len()).filter(move |at| at % if blank[at / 512] { stride.max(4099) } else { stride } == 0)
 }
 
+/// Divides a stride by the scale of the tests. The result is odd, so that it meets every alignment.
+fn scaled_stride(stride: usize) -> usize {
+    (stride * 1000 / test_scale::cases(1000_usize)) | 1
+}
+
 /// Flips one bit in one of every `stride` bytes, in all files.
 fn flip(intact: &IntactLedger, stride: usize) -> BTreeMap<Fate, usize> {
     let mut fates = BTreeMap::new();
@@ -155,7 +160,7 @@ fn cut(intact: &IntactLedger, stride: usize) {
 
 #[test]
 fn a_flipped_bit_is_reported_or_harmless_in_a_ledger_that_was_closed() {
-    let fates = flip(&intact_ledger(true), 211);
+    let fates = flip(&intact_ledger(true), scaled_stride(211));
     assert!(fates.contains_key(&Fate::Unharmed));
     // Every flip inside an entry is detected.
     let intact = intact_ledger(true);
@@ -171,7 +176,7 @@ fn a_flipped_bit_is_reported_or_harmless_in_a_ledger_that_was_closed() {
 
 #[test]
 fn a_flipped_bit_is_reported_or_harmless_in_a_ledger_that_crashed() {
-    flip(&intact_ledger(false), 223);
+    flip(&intact_ledger(false), scaled_stride(223));
 }
 
 #[test]
@@ -201,8 +206,8 @@ fn a_damaged_name_of_a_table_is_refused_before_the_journal_is_replayed() {
 
 #[test]
 fn a_ledger_that_ends_early_is_refused() {
-    cut(&intact_ledger(true), 997);
-    cut(&intact_ledger(false), 997);
+    cut(&intact_ledger(true), scaled_stride(997));
+    cut(&intact_ledger(false), scaled_stride(997));
 }
 
 #[test]

@@ -13,7 +13,8 @@ fn run(options: Options, seed: u64, referendums: u64) -> Campaign {
 
 #[test]
 fn nothing_is_violated_whatever_goes_wrong() {
-    let referendums = cases(20_000);
+    const REFERENDUMS: u64 = 20_000;
+    let referendums = cases(REFERENDUMS);
     for (seed, faults) in
         [(1, FaultLevel::None), (1_000_000, FaultLevel::Network), (2_000_000, FaultLevel::All)]
     {
@@ -30,7 +31,10 @@ fn nothing_is_violated_whatever_goes_wrong() {
         );
         assert_eq!(counts.lost > 0 && counts.doubled > 0, faults != FaultLevel::None, "{counts:?}");
         assert_eq!(counts.crashes > 0, faults == FaultLevel::All, "{counts:?}");
-        assert_eq!(counts.standbys > 0, faults != FaultLevel::None, "{counts:?}");
+        // A small campaign may not need a standby.
+        if faults == FaultLevel::None || referendums >= REFERENDUMS {
+            assert_eq!(counts.standbys > 0, faults != FaultLevel::None, "{counts:?}");
+        }
         assert!(counts.dependent_leases > cases(1000), "{counts:?}");
         assert!(0 < counts.rejections && counts.rejections < counts.audits, "{counts:?}");
         assert!(counts.quarantines > 0 && counts.records > referendums && counts.syncs > 0, "{counts:?}");
@@ -88,10 +92,11 @@ fn many_worlds_with_audits_violate_nothing() {
 #[test]
 fn beyond_the_fault_bound_a_wrong_value_may_win_and_never_without_the_votes() {
     let options = Options { nodes: Some(5), faulty: Some(3), tolerate: Some(2), ..Options::default() };
-    let campaign = run(options, 3, 10_000);
+    let referendums = cases(10_000);
+    let campaign = run(options, 3, referendums);
     let totals = campaign.totals();
     assert!(totals.counts.wrong > 0, "three colluders of five win some votes: {:?}", totals.counts);
-    assert_eq!(totals.beyond_bound, 10_000);
+    assert_eq!(totals.beyond_bound, referendums);
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
 }
 

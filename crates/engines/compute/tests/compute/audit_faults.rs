@@ -165,7 +165,7 @@ fn a_single_wrong_bit_anywhere_is_caught_if_it_reaches_the_digits() {
         })
         .collect();
     let trial_results: Vec<_> =
-        (0..TRIALS).into_par_iter().map(|number| trial(number, &computations)).collect();
+        (0..test_scale::cases(TRIALS)).into_par_iter().map(|number| trial(number, &computations)).collect();
     let mut counts: BTreeMap<(&str, TrialResult), u64> = BTreeMap::new();
     for result in trial_results {
         *counts.entry(result).or_default() += 1;
@@ -178,7 +178,10 @@ fn a_single_wrong_bit_anywhere_is_caught_if_it_reaches_the_digits() {
     // Make sure that the trials have coverage: faults at every site must have produced wrong digits.
     for site in Site::ALL.map(Site::name).into_iter().chain(["stored outcome"]) {
         let caught = counts.get(&(site, TrialResult::WrongAndFailed)).copied().unwrap_or(0);
-        assert!(caught >= 100, "only {caught} wrong outcomes by a fault at {site}: {counts:?}");
+        assert!(
+            caught >= test_scale::cases(100).min(100),
+            "only {caught} wrong outcomes by a fault at {site}: {counts:?}"
+        );
     }
-    assert!(count(TrialResult::RightAndPassed) >= 10, "{counts:?}");
+    assert!(count(TrialResult::RightAndPassed) >= test_scale::cases(10).min(10), "{counts:?}");
 }

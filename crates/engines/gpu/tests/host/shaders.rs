@@ -329,10 +329,13 @@ fn the_deepest_nesting_of_long_branches_gives_a_valid_shader() {
     assert!(nested(49).is_none());
     let shader = nested(48).expect("a shader");
     assert!(shader.source().matches("if take_steps").count() >= 47);
-    SpecialisedKernel::of_source(shader.source(), &[])
-        .expect("valid")
-        .to_spirv()
-        .expect("naga writes SPIR-V");
+    let translate = move || {
+        let kernel = SpecialisedKernel::of_source(shader.source(), &[]).expect("valid");
+        kernel.to_spirv().expect("naga writes SPIR-V");
+    };
+    // The engine compiles on a stack of this size, and in a release naga is not optimised either.
+    let compiler = std::thread::Builder::new().stack_size(8 << 20);
+    compiler.spawn(translate).expect("a thread starts").join().expect("the translation succeeds");
 }
 
 #[test]

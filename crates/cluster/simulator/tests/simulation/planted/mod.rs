@@ -15,7 +15,9 @@ fn first_violation(bug: Bug, options: Options) -> Option<Violation> {
 }
 
 fn first_violation_from(seed: u64, bug: Bug, options: Options) -> Option<Violation> {
-    let mut campaign = Campaign::new(options, seed, 64 * 200);
+    // The search for a bug keeps all its worlds at any scale.
+    let worlds = if matches!(bug, Bug::None) { test_scale::cases(200) } else { 200 };
+    let mut campaign = Campaign::new(options, seed, 64 * worlds);
     while campaign.totals().failures.is_empty()
         && campaign.run_next_with(move |config, seed| Planted::new(bug, config, seed))
     {}
