@@ -30,14 +30,14 @@ type PerNumbering<T> = [T; LineNumbering::ALL.len()];
 
 /// Caches what is known about one line.
 #[derive(Default)]
-pub(super) struct CountFindings {
+struct CountFindings {
     decimal_splits: PerNumbering<OnceCell<SplitLine>>,
     hexadecimal_splits: OnceCell<Box<PerNumbering<OnceCell<SplitLine>>>>,
     may_be_row: OnceCell<bool>,
 }
 
 #[derive(Default)]
-pub(super) struct CountTallies {
+struct CountTallies {
     decimal: PerNumbering<NumberingTallies>,
     hexadecimal: PerNumbering<NumberingTallies>,
 }
@@ -165,7 +165,7 @@ impl<'a> NumberedLines<'a> {
             let text = self.lines.text(index);
             let may_be_row = || looks_like_digits(text) && count_digits(text) >= ROW_DIGITS_MIN;
             self.split(index).number.is_some()
-                && *self.lines.line(index).counts().may_be_row.get_or_init(may_be_row)
+                && *self.lines.line(index).findings::<CountFindings>().may_be_row.get_or_init(may_be_row)
         };
         let first = FirstLine {
             text: self.lines.text(start.index),
@@ -240,7 +240,7 @@ impl<'a> NumberedLines<'a> {
     }
 
     pub(super) fn split(&self, index: usize) -> &'a SplitLine {
-        let findings = self.lines.line(index).counts();
+        let findings = self.lines.line(index).findings::<CountFindings>();
         let splits = if self.is_hexadecimal {
             findings.hexadecimal_splits.get_or_init(Box::default)
         } else {
@@ -270,7 +270,7 @@ impl<'a> NumberedLines<'a> {
     }
 
     fn tallies(&self) -> &'a NumberingTallies {
-        let CountTallies { decimal, hexadecimal } = &self.lines.tallies().counts;
+        let CountTallies { decimal, hexadecimal } = self.lines.tallies();
         let tallies = if self.is_hexadecimal { hexadecimal } else { decimal };
         &tallies[self.numbering.index()]
     }

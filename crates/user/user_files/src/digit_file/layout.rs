@@ -22,7 +22,7 @@ pub(super) enum TextLayout<'a> {
 }
 
 #[derive(Default)]
-pub(super) struct RadixTallies {
+struct RadixTallies {
     hexadecimal_bytes: Tally,
     decimal_bytes: Tally,
 }
@@ -83,7 +83,7 @@ fn is_hexadecimal(lines: Section<'_>) -> bool {
         };
         tally.over(lines.indices(), &line_bytes).sum(lines.indices())
     };
-    let tallies = &lines.tallies().radixes;
+    let tallies = lines.tallies::<RadixTallies>();
     let hexadecimal = bytes(&tallies.hexadecimal_bytes, looks_hexadecimal);
     let looks_decimal = |sample: &[u8]| !looks_hexadecimal(sample) && looks_like_digits(sample);
     hexadecimal > 0 && hexadecimal > HEXADECIMAL_RATIO * bytes(&tallies.decimal_bytes, looks_decimal)

@@ -6,7 +6,7 @@ use job::claims::{LayoutDoubts, PassedGroup, Radix, SkipReason};
 use super::{
     DigitFileError,
     bounds::{NumberAhead, NumberEnd},
-    cache::{groups::GroupCache, line_rest::LineRestCache, widths::WidthCache},
+    cache::{line_rest::LineRestCache, widths::WidthCache},
     characters::{GROUP_DIGITS_MIN, count_digits, trim_start},
     closing::NumberSuffix,
     gap::{LINE_BREAKS, TextGap},
@@ -16,7 +16,7 @@ use super::{
     pattern::{self, RunPattern},
     selection::SelectionForecast,
     skips::SkipLog,
-    step::{GAP_BYTES_MAX, NextGroup, RunStep, StepSearch},
+    step::{GAP_BYTES_MAX, NextGroup, RunStep, StepSearch, cache::GroupCache},
 };
 
 /// How much text is read at once. The cursor sees several times as much.

@@ -109,7 +109,7 @@ fn search_index(numbering: Option<LineNumbering>) -> usize {
 
 /// Caches what is known about one line.
 #[derive(Default)]
-pub(super) struct StartFindings {
+struct StartFindings {
     samples: PerSearch<OnceCell<LineSample>>,
     offers: PerSearch<Cell<Option<Offer>>>,
     /// For a section that ends with this line.
@@ -156,7 +156,7 @@ struct WeakLines {
 
 /// The latest weak lines for each strength of the best start, and for a search that has no start yet.
 #[derive(Default)]
-pub(super) struct WeakLineCache(PerSearch<RefCell<BTreeMap<Option<Strength>, WeakLines>>>);
+struct WeakLineCache(PerSearch<RefCell<BTreeMap<Option<Strength>, WeakLines>>>);
 
 /// A start that was the best so far, and the farthest reach of the offers up to its line.
 struct Checkpoint {
@@ -189,7 +189,7 @@ impl<'a> StartFinder<'a> {
         let Some(checkpoint_index) = checkpoints.last().map(|it| it.best.index) else {
             return search.resume(checkpoints);
         };
-        let cached = &lines.line(end - 1).starts().outcomes[search_index(numbering)];
+        let cached = &lines.line(end - 1).findings::<StartFindings>().outcomes[search_index(numbering)];
         if let Some(outcome) = cached.get().filter(|it| it.checkpoint_index == checkpoint_index) {
             return Some(outcome.best);
         }
@@ -246,7 +246,7 @@ impl StartSearch<'_> {
             has_point,
             digits,
         });
-        let mut cache = self.lines.tallies().weak_lines.0[search_index(self.numbering)].borrow_mut();
+        let mut cache = self.lines.tallies::<WeakLineCache>().0[search_index(self.numbering)].borrow_mut();
         let weak = cache.entry(strength).or_default();
         let none = WeakLines { indices: index..index, reach: index };
         if weak.reach >= end {
@@ -269,15 +269,17 @@ impl StartSearch<'_> {
     }
 
     fn sample(&self, index: usize) -> &LineSample {
-        self.lines.line(index).starts().samples[search_index(self.numbering)].get_or_init(|| {
-            let line = self.lines.text(index);
-            let beside_number =
-                |numbering| NumberedLines::decimal(self.lines, numbering).split(index).range.clone();
-            let range = self.numbering.map_or(0..line.len(), beside_number);
-            let start = range.end - unindented(&line[range.clone()]).len();
-            let bytes = start..range.end.min(start + LINE_BYTES_MAX);
-            LineSample { looks_like_digits: looks_like_digits(&line[bytes.clone()]), bytes }
-        })
+        self.lines.line(index).findings::<StartFindings>().samples[search_index(self.numbering)].get_or_init(
+            || {
+                let line = self.lines.text(index);
+                let beside_number =
+                    |numbering| NumberedLines::decimal(self.lines, numbering).split(index).range.clone();
+                let range = self.numbering.map_or(0..line.len(), beside_number);
+                let start = range.end - unindented(&line[range.clone()]).len();
+                let bytes = start..range.end.min(start + LINE_BYTES_MAX);
+                LineSample { looks_like_digits: looks_like_digits(&line[bytes.clone()]), bytes }
+            },
+        )
     }
 
     fn text(&self, index: usize) -> &[u8] {
@@ -286,7 +288,7 @@ impl StartSearch<'_> {
 
     fn offer(&self, index: usize) -> Offer {
         let end = self.lines.indices().end;
-        let cached = &self.lines.line(index).starts().offers[search_index(self.numbering)];
+        let cached = &self.lines.line(index).findings::<StartFindings>().offers[search_index(self.numbering)];
         match cached.get() {
             Some(offer) if offer.reach == end || offer.reach < end && !offer.is_cut => offer,
             Some(offer) if offer.reach > end => self.in_line(index),

@@ -2,7 +2,6 @@
 //!
 //! No cache changes a result. Each relies on the cursor moving only forward, and is bounded by the look-ahead.
 
-pub(super) mod groups;
 pub(super) mod line_rest;
 pub(super) mod search;
 pub(super) mod section;

@@ -1,19 +1,15 @@
 //! Lists the lines ahead that are neither blank nor comments, with the findings of each rule about them.
 
-use std::{cell::OnceCell, collections::VecDeque, ops::Range};
+use std::{any::Any, cell::OnceCell, collections::VecDeque, ops::Range};
 
 use wire::limits::CLAIM_SPOTS_MAX;
 
-use crate::digit_file::{
-    counting::{CountFindings, CountTallies},
-    layout::RadixTallies,
-    lines::TextCursor,
-    start::{StartFindings, WeakLineCache},
-    table::{RowFindings, RowTallies},
-};
+use crate::digit_file::lines::TextCursor;
 
 /// The number of lines that are examined: enough for the largest table below a long preamble.
 pub(in crate::digit_file) const LINES_MAX: usize = 4 * CLAIM_SPOTS_MAX;
+/// The rules with caches are those of counts, radixes, rows and starts.
+const RULES: usize = 4;
 
 pub(in crate::digit_file) struct ListedLine {
     pub(in crate::digit_file) offset: u64,
@@ -23,32 +19,25 @@ pub(in crate::digit_file) struct ListedLine {
     /// Whether the line goes on in another piece.
     pub(in crate::digit_file) continues: bool,
     number: OnceCell<u64>,
-    counts: OnceCell<Box<CountFindings>>,
-    starts: OnceCell<Box<StartFindings>>,
-    rows: OnceCell<Box<RowFindings>>,
+    findings: RuleCaches,
 }
 
 impl ListedLine {
-    pub(in crate::digit_file) fn counts(&self) -> &CountFindings {
-        self.counts.get_or_init(Box::default)
-    }
-
-    pub(in crate::digit_file) fn starts(&self) -> &StartFindings {
-        self.starts.get_or_init(Box::default)
-    }
-
-    pub(in crate::digit_file) fn rows(&self) -> &RowFindings {
-        self.rows.get_or_init(Box::default)
+    /// Returns the findings of one rule about this line.
+    pub(in crate::digit_file) fn findings<T: Any + Default>(&self) -> &T {
+        self.findings.get()
     }
 }
 
-/// The findings of each rule about ranges of lines.
+/// Holds a cache for each rule, and finds it by its type. The rules use this module, so it cannot name their types.
 #[derive(Default)]
-pub(in crate::digit_file) struct LineTallies {
-    pub(in crate::digit_file) counts: CountTallies,
-    pub(in crate::digit_file) radixes: RadixTallies,
-    pub(in crate::digit_file) rows: RowTallies,
-    pub(in crate::digit_file) weak_lines: WeakLineCache,
+struct RuleCaches([OnceCell<Box<dyn Any>>; RULES]);
+
+impl RuleCaches {
+    fn get<T: Any + Default>(&self) -> &T {
+        let found = self.0.iter().find_map(|slot| slot.get_or_init(|| Box::<T>::default()).downcast_ref());
+        found.expect("each rule has a slot")
+    }
 }
 
 /// A sliding window of lines. A line keeps its *index* while the window moves.
@@ -58,7 +47,7 @@ pub(in crate::digit_file) struct LineList {
     first_index: usize,
     /// The offset of the first line that the list has not seen.
     frontier: u64,
-    tallies: LineTallies,
+    tallies: RuleCaches,
 }
 
 impl LineList {
@@ -80,9 +69,7 @@ impl LineList {
                     text_bytes: line.text.len(),
                     continues: line.continues,
                     number: OnceCell::new(),
-                    counts: OnceCell::new(),
-                    starts: OnceCell::new(),
-                    rows: OnceCell::new(),
+                    findings: RuleCaches::default(),
                 });
             }
         }
@@ -148,7 +135,8 @@ impl<'a> Section<'a> {
         *line.number.get_or_init(|| self.cursor.line_number_at(self.cursor.bytes_to(line.offset)))
     }
 
-    pub(in crate::digit_file) fn tallies(&self) -> &'a LineTallies {
-        &self.list.tallies
+    /// Returns the findings of one rule about ranges of lines.
+    pub(in crate::digit_file) fn tallies<T: Any + Default>(&self) -> &'a T {
+        self.list.tallies.get()
     }
 }

@@ -4,10 +4,9 @@ use job::claims::{HEAD_DECIMALS, Radix};
 
 use super::{
     GAP_BYTES_MAX, PAGE_LINE_DIGITS_MAX, ROW_DIGITS_MIN, RunStep, StepSearch, TELLING_DIGITS_MIN,
-    counts::LineCount,
+    cache::OpeningAhead, counts::LineCount,
 };
 use crate::digit_file::{
-    cache::groups::OpeningAhead,
     characters::{LONG_RUN_DIGITS, leading_digits, looks_like_digits, trim_start},
     closing::NumberSuffix,
     gap::{LINE_BREAKS, TextGap},

@@ -9,16 +9,17 @@
 //! A choice that the layout has not confirmed is a seam, at which the verdict calls nothing wrong without evidence.
 
 mod apart;
+pub(super) mod cache;
 mod counts;
 mod ends;
 mod gaps;
-pub(super) mod outlook;
+mod outlook;
 
+use cache::GroupCache;
 use gaps::GapFindings;
 use job::claims::Radix;
 
 use super::{
-    cache::groups::GroupCache,
     characters::{GROUP_DIGITS_MIN, LONG_RUN_DIGITS},
     first_digits,
     gap::TextGap,

@@ -23,7 +23,7 @@ const TELLING_ROW_DIGITS_MIN: usize = 8;
 
 /// Caches what is known about one line. An array has an entry for each [`TableSide`].
 #[derive(Default)]
-pub(in crate::digit_file) struct RowFindings {
+pub(super) struct RowFindings {
     rows: [OnceCell<Option<DigitRow>>; 2],
     groups: [OnceCell<RowGroups>; 2],
     traits: OnceCell<LineTraits>,
@@ -35,7 +35,7 @@ pub(in crate::digit_file) struct RowFindings {
 }
 
 #[derive(Default)]
-pub(in crate::digit_file) struct RowTallies {
+struct RowTallies {
     base_headings: Tally,
     /// For each [`TableSide`] and [`Measure`].
     all_lines: [[Tally; Measure::COUNT]; 2],
@@ -99,7 +99,7 @@ impl<'a> TableSide<'a> {
             named_base(self.lines, heading)
         };
         index < self.first_heading
-            || *self.lines.line(index).rows().base.get_or_init(base) == Some(Base::Decimal)
+            || *self.lines.line(index).findings::<RowFindings>().base.get_or_init(base) == Some(Base::Decimal)
     }
 
     /// Reads a line as a row, whatever its base is.
@@ -108,7 +108,7 @@ impl<'a> TableSide<'a> {
         let parse = || {
             Some(DigitRow { offset: line.offset, ..DigitRow::parse(self.lines.text(index), self.is_first)? })
         };
-        line.rows().rows[usize::from(self.is_first)].get_or_init(parse).as_ref()
+        line.findings::<RowFindings>().rows[usize::from(self.is_first)].get_or_init(parse).as_ref()
     }
 
     /// Iterates over the rows and the indices of their lines.
@@ -118,13 +118,16 @@ impl<'a> TableSide<'a> {
     }
 
     pub(super) fn groups(&self, index: usize, row: &DigitRow) -> &'a RowGroups {
-        self.lines.line(index).rows().groups[usize::from(self.is_first)].get_or_init(|| {
-            let widths: Vec<usize> = groups(&self.lines.text(index)[..row.bytes]).map(<[u8]>::len).collect();
-            let ends_short = widths
-                .split_last()
-                .is_some_and(|(last, others)| others.iter().all(|width| *width == others[0] && width > last));
-            RowGroups { count: widths.len(), ends_short }
-        })
+        self.lines.line(index).findings::<RowFindings>().groups[usize::from(self.is_first)].get_or_init(
+            || {
+                let widths: Vec<usize> =
+                    groups(&self.lines.text(index)[..row.bytes]).map(<[u8]>::len).collect();
+                let ends_short = widths.split_last().is_some_and(|(last, others)| {
+                    others.iter().all(|width| *width == others[0] && width > last)
+                });
+                RowGroups { count: widths.len(), ends_short }
+            },
+        )
     }
 
     pub(super) fn sum(&self, measure: Measure) -> u64 {
@@ -149,7 +152,7 @@ impl<'a> TableSide<'a> {
 
     /// Returns the lines before the first heading and then the other lines, each with the sums that hold for them.
     fn parts(&self, measure: Measure) -> impl Iterator<Item = (Ref<'a, PrefixSums>, Range<usize>)> {
-        let tallies = &self.lines.tallies().rows;
+        let tallies = self.lines.tallies::<RowTallies>();
         let Range { start, end } = self.lines.indices();
         let parts = [
             (&tallies.all_lines, start..self.first_heading),
@@ -186,7 +189,7 @@ impl<'a> TableSide<'a> {
         *self
             .lines
             .line(index)
-            .rows()
+            .findings::<RowFindings>()
             .is_numeric
             .get_or_init(|| looks_like_digits(text) && !looks_hexadecimal(text))
     }
@@ -199,15 +202,14 @@ fn is_even(text: &[u8]) -> bool {
 
 fn base_headings(lines: Section<'_>) -> Ref<'_, PrefixSums> {
     lines
-        .tallies()
-        .rows
+        .tallies::<RowTallies>()
         .base_headings
         .over(lines.indices(), &|index| named_base(lines, index).is_some().into())
 }
 
 /// Returns the base that a line names, if the line is a heading.
 fn named_base(lines: Section<'_>, index: usize) -> Option<Base> {
-    *lines.line(index).rows().named_base.get_or_init(|| {
+    *lines.line(index).findings::<RowFindings>().named_base.get_or_init(|| {
         let text = lines.text(index);
         let heading = &text[..text.len().min(HEADING_BYTES_MAX)];
         let mut base = None;
@@ -244,7 +246,7 @@ enum RowResemblance {
 
 impl LineTraits {
     pub(super) fn of(lines: Section<'_>, index: usize) -> &Self {
-        lines.line(index).rows().traits.get_or_init(|| Self::new(lines.text(index)))
+        lines.line(index).findings::<RowFindings>().traits.get_or_init(|| Self::new(lines.text(index)))
     }
 
     fn new(text: &[u8]) -> Self {

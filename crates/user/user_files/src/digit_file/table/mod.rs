@@ -4,8 +4,7 @@
 
 mod findings;
 
-use findings::{LineTraits, Measure, RowGroups, TableSide};
-pub(super) use findings::{RowFindings, RowTallies};
+use findings::{LineTraits, Measure, RowFindings, RowGroups, TableSide};
 use wire::limits::{CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX, EARLIER_DECIMALS_MAX};
 
 use super::{
@@ -212,7 +211,11 @@ pub(super) fn read<'a>(
         return Ok(None);
     };
     let heading = place_first.line_above(top).and_then(|index| {
-        *lines.line(index).rows().is_place_first.get_or_init(|| is_place_first(lines.text(index)))
+        *lines
+            .line(index)
+            .findings::<RowFindings>()
+            .is_place_first
+            .get_or_init(|| is_place_first(lines.text(index)))
     });
     let has_heading = heading.is_some();
     let is_no_table = |side: &TableSide<'_>| matches!(is_table(side, start, has_heading), Ok(false));

@@ -2,6 +2,7 @@
 
 use std::{cell::RefCell, ops::Range};
 
+use super::{GAP_BYTES_MAX, outlook::Outlook};
 use crate::digit_file::{
     characters::LONG_RUN_DIGITS,
     gap::{GapShape, TextGap},
@@ -9,7 +10,6 @@ use crate::digit_file::{
     likeness::Likeness,
     lines::TextCursor,
     opening::{self, BareDigits},
-    step::{GAP_BYTES_MAX, outlook::Outlook},
     table::{self, LineSpots},
 };
 
