@@ -45,8 +45,8 @@ TIMED_MODULES = {
     "python": ["test_changes", "test_locks", "test_outage", "test_participants", "test_peers", "test_shards"],
 }
 PROCESSES_PER_CORE = 2
-# Timed tests wait most of the time.
-TIMED_PROCESSES_PER_CORE = 3
+# A timed test runs several servers. With more tests at once, their heartbeats come late, and elections add to the load.
+TIMED_PROCESSES_PER_CORE = 1.5
 # A process that runs longer is taken to hang, and killed.
 TIMEOUT_S = 30 * 60
 LONG_TIMEOUT_S = 4 * 60 * 60
@@ -276,9 +276,9 @@ def print_result(result: Result) -> None:
     sys.stdout.flush()
 
 
-def run_all(batches: list[Batch], processes_per_core: int) -> list[Result]:
+def run_all(batches: list[Batch], processes_per_core: float) -> list[Result]:
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    pool = ThreadPoolExecutor(processes_per_core * cores)
+    pool = ThreadPoolExecutor(int(processes_per_core * cores))
     rank = {suite: position for position, suite in enumerate(LONG_SUITES)}
     ordered = sorted(batches, key=lambda batch: (rank.get(batch.suite, len(rank)), batch.suite))
     results: list[Result] = []

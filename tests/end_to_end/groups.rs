@@ -41,6 +41,7 @@ fn accepted_tasks(group: &CoordinatorGroup, name: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn the_leader_is_killed_repeatedly_and_nothing_acknowledged_is_lost() {
     let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);

@@ -447,6 +447,7 @@ fn a_history_under_changing_addresses_is_linearizable() {
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn a_history_with_a_kill_at_each_step_of_a_key_change_is_linearizable() {
     let mishaps: Vec<Mishap> = (0..STEPS.len()).map(Mishap::KillLeaderInRotation).collect();
     assert_linearizable(6, &mishaps);

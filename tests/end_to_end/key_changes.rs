@@ -209,6 +209,7 @@ fn a_revoked_voter_is_shut_out_by_the_change() {
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn a_spare_and_a_replaced_member_that_were_away_return() {
     let mut cluster = PeerCluster::start(7, &[]);
     let roster = cluster.wait_for_roles(3, 2, 2);

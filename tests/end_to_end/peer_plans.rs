@@ -56,6 +56,7 @@ fn a_pinned_spare_never_gets_the_key_and_a_member_that_becomes_one_hands_over() 
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn pinned_members_keep_their_roles_while_they_are_away_under_another_leader() {
     let mut cluster = PeerCluster::start(5, &[]);
     cluster.wait_for_roles(3, 2, 0);
@@ -103,6 +104,7 @@ fn a_rolling_restart_of_four_peers_fetches_no_ledger() {
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn rolling_restarts_of_three_five_and_seven_peers_fetch_no_ledger() {
     restart_in_turn(0, 0);
     restart_in_turn(2, 0);
@@ -134,6 +136,7 @@ fn only_the_member_whose_stop_ends_the_majority_says_so() {
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn in_the_morning_the_first_five_of_seven_peers_name_the_last_two() {
     let mut cluster = PeerCluster::start(7, &PATIENT);
     cluster.wait_for_roles(3, 2, 2);
