@@ -14,7 +14,9 @@ use super::{
         section::{LINES_MAX, LineList, Section},
     },
     characters::{count_digits, trim_start},
-    counting, first_digits,
+    counting,
+    digit_start::DigitStart,
+    first_digits,
     gap::TextGap,
     history::extent::NumberExtent,
     layout::{self, TextLayout},
@@ -22,7 +24,6 @@ use super::{
     lines::{DigitLine, TextCursor},
     numbering::LineNumbering,
     opening::{self, BareDigits, HeaderEnd, LABEL_BYTES, NumberOpening},
-    start::DigitStart,
     table::DigitRow,
 };
 

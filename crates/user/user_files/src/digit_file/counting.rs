@@ -15,8 +15,8 @@ use super::{
         tally::{PrefixSums, Tally},
     },
     characters::{GROUP_DIGITS_MIN, LONG_RUN_DIGITS, as_decimals, count_digits, looks_like_digits},
+    digit_start::DigitStart,
     numbering::{LineNumbering, NumberedLine},
-    start::DigitStart,
 };
 
 /// A count may be off by this much: by the integer part, the point, or a digit that is missing.

@@ -5,9 +5,10 @@ use super::{
     cache::{section::Section, tally::Tally},
     characters::{looks_hexadecimal, looks_like_digits},
     counting::NumberedLines,
+    digit_start::DigitStart,
     likeness::Likeness,
     numbering::LineNumbering,
-    start::{DigitStart, StartFinder},
+    start::StartFinder,
     table::{self, SpotRows},
 };
 

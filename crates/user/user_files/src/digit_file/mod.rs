@@ -30,6 +30,7 @@ mod characters;
 mod closing;
 mod content;
 mod counting;
+mod digit_start;
 mod emphasis;
 mod error;
 mod first_digits;

@@ -14,8 +14,8 @@ use super::{
         LONG_RUN_DIGITS, THOUSANDS_DIGITS, groups, leading_digits, separator_bytes, take_digits,
         without_ending,
     },
+    digit_start::DigitStart,
     numbering::{self, LineNumbering},
-    start::DigitStart,
 };
 
 /// The words by which a heading names the column of places.
