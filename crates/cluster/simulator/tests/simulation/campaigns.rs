@@ -103,7 +103,7 @@ fn beyond_the_fault_bound_a_wrong_value_may_win_and_never_without_the_votes() {
 /// The colluders join consecutively, so a predictable assignment would seat them together far more often than
 /// the binomial tail allows.
 #[test]
-#[ignore = "ci: takes twenty seconds"]
+#[ignore = "long: half a minute"]
 fn colluders_win_as_often_as_the_binomial_tail_says() {
     for (collude, replicas, percent) in [(0.1, 3, 2.8), (0.1, 5, 0.856), (0.2, 3, 10.4), (0.2, 5, 5.792)] {
         let options = Options {

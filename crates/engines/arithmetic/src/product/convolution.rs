@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "ci: takes ten seconds"]
+    #[ignore = "long: half a minute"]
     fn transforms_in_parts_multiply_with_every_radix() {
         const PRIME: u64 = (1 << 61) - 1;
         for (words, radix) in [(2_400_000, 4), (3_000_000, 5), (3_600_000, 3), (4_200_000, 7)] {

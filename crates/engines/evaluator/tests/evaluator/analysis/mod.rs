@@ -35,7 +35,7 @@ fn known_sums_and_products_agree() {
 }
 
 #[test]
-#[ignore = "ci: takes half a minute"]
+#[ignore = "long: half a minute"]
 fn the_default_budget_gives_them_a_hundred_digits() {
     check(include_str!("integrals.txt"), 100);
     check(include_str!("series.txt"), 100);
