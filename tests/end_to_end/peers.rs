@@ -2,15 +2,17 @@
 
 use std::{
     fs,
-    net::UdpSocket,
+    net::{SocketAddr, UdpSocket},
     path::{Path, PathBuf},
+    thread,
+    time::Duration,
 };
 
 use cli::peer_state::PeerState;
 use quorate_tests::{
     group::{CoordinatorGroup, write_checks},
     peers::PeerCluster,
-    process::{Process, command, printed, run, succeeds, until},
+    process::{Process, TIMEOUT, command, printed, run, succeeds, until},
 };
 use serde_json::Value;
 use transport::identity::KEY_FILE;
@@ -136,6 +138,48 @@ fn a_removed_member_deletes_only_the_coordinators_files_and_serves_its_page_thro
     assert_eq!(worker_of(cluster.process(second)), worker);
     let gateway = Gateway::announced(&line, cluster.take_process(second));
     until(|| gateway.with_key("GET /api/v1/jobs", &[], "").status, |status| *status == 200);
+}
+
+/// Passes a worker's handshake to a member, and delays the worker's answer, so that the member measures a long round trip.
+fn call_over_a_slow_link(cluster: &PeerCluster, number: usize) {
+    // QUIC drains a connection for nine times its first round trip. A handshake may take ten seconds.
+    const ROUND_TRIP: Duration = Duration::from_secs(8);
+    let member: SocketAddr = cluster.address(number).parse().expect("a loopback address");
+    let link = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    link.set_read_timeout(Some(TIMEOUT)).expect("a positive time");
+    let address = link.local_addr().expect("it is bound").to_string();
+    let token = output_of(cluster, 0, &["token", "--operator", "ada", "--address", &address]);
+    let state_dir = cluster.folder().join("slow");
+    let _worker = Process::start(command("worker").args(["--join", &token, "--state-dir"]).arg(state_dir));
+    let mut datagram = vec![0; 65_536];
+    let mut caller = None;
+    let mut has_replied = false;
+    loop {
+        let (length, sender) = link.recv_from(&mut datagram).expect("the handshake goes on");
+        let pass_to = |receiver: SocketAddr| link.send_to(&datagram[..length], receiver).expect("it is sent");
+        if sender == member {
+            pass_to(caller.expect("the worker begins"));
+            has_replied = true;
+        } else if has_replied && caller == Some(sender) {
+            thread::sleep(ROUND_TRIP);
+            pass_to(member);
+            return;
+        } else {
+            caller = Some(sender);
+            has_replied = false;
+            pass_to(member);
+        }
+    }
+}
+
+#[test]
+fn a_removed_member_becomes_a_spare_while_a_slow_connection_drains() {
+    let mut cluster = PeerCluster::start(2, &PATIENT);
+    cluster.process(1).wait_until_printed("this peer is a reserve");
+    cluster.wait_for_roles(1, 1, 0);
+    call_over_a_slow_link(&cluster, 1);
+    output_of(&cluster, 0, &["members", "remove", cluster.address(1)]);
+    cluster.process(1).wait_until_printed(DELETED);
 }
 
 #[test]

@@ -24,7 +24,7 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tracing::{info, warn};
 use transport::{
-    Backoff, ConnectionConfig, Listener, address_list, gossip, identity, key_chain_file,
+    Backoff, ConnectionConfig, Listener, UdpPort, address_list, gossip, identity, key_chain_file,
     known_roster::KnownRoster,
     task::{self, BoxFuture},
 };
@@ -101,8 +101,8 @@ struct RunningPeer {
     settings: PeerSettings,
     directory: PeerDirectory,
     roster: KnownRoster,
-    /// The listening address, with its port.
-    bound: SocketAddr,
+    /// Stays bound from one post to the next.
+    port: UdpPort,
     tcp_bound: Option<SocketAddr>,
     /// The address at which the other nodes reach this peer, as far as it is known.
     address: String,
@@ -229,7 +229,7 @@ impl RunningPeer {
             settings,
             directory,
             roster,
-            bound,
+            port: listener.port(),
             tcp_bound: listener.tcp_address(),
             address,
             post: Post::Vacant,
@@ -254,7 +254,11 @@ impl RunningPeer {
 
     fn print_start(&self, has_found_address: bool) {
         let short_key = self.directory.own_key.node_id().short();
-        println!("peer {short_key} listening on {} (state in {})", self.bound, self.directory.path.display());
+        println!(
+            "peer {short_key} listening on {} (state in {})",
+            self.port.address(),
+            self.directory.path.display()
+        );
         if let Some(tcp) = self.tcp_bound {
             println!("also listening on {tcp} over TCP");
         }
@@ -297,7 +301,7 @@ impl RunningPeer {
         }
         self.directory.update(|state| {
             state.pass = pass;
-            state.port = Some(self.bound.port());
+            state.port = Some(self.port.address().port());
             state.tcp_port = self.tcp_bound.map(|tcp| tcp.port());
             if state.addresses.is_empty() {
                 state.addresses.clone_from(&self.members);
@@ -523,7 +527,7 @@ impl RunningPeer {
         self.post.vacate().await;
         let config = self.settings.coordinator.member_listener_config(&self.directory.path)?;
         let listener =
-            post::bind_again(&key, self.bound, self.tcp_bound, &config).await.map_err(ServeError::from)?;
+            post::listen_again(&key, &self.port, self.tcp_bound, &config).await.map_err(ServeError::from)?;
         self.post = block_in_place(|| Post::member(listener, self.coordinator_config(&key)))?;
         self.announcement.send_modify(|_| ());
         Ok(())
@@ -542,7 +546,7 @@ impl RunningPeer {
             self.post.vacate().await;
             let config = gossip::listener_config(self.settings.coordinator.listener_config());
             let listener =
-                post::bind_again(&self.directory.own_key, self.bound, self.tcp_bound, &config).await;
+                post::listen_again(&self.directory.own_key, &self.port, self.tcp_bound, &config).await;
             self.post = Post::spare(listener.map_err(ServeError::from)?, &self.roster);
         }
         Ok(())
@@ -566,7 +570,8 @@ impl RunningPeer {
             self.settings.coordinator.config(key, &self.directory.path, self.address.clone(), self.tcp_bound);
         CoordinatorConfig {
             roster: self.roster.clone(),
-            finds_address: self.settings.coordinator.advertise.is_none() && self.bound.ip().is_unspecified(),
+            finds_address: self.settings.coordinator.advertise.is_none()
+                && self.port.address().ip().is_unspecified(),
             own_peer: Some(self.directory.own_key.node_id()),
             ..config
         }

@@ -5,7 +5,9 @@ use std::{future::pending, io, net::SocketAddr, time::Duration};
 use cli::peer_state::PeerState;
 use tokio::time::Instant;
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
-use transport::{Backoff, ListenError, Listener, ListenerConfig, gossip, known_roster::KnownRoster, task};
+use transport::{
+    Backoff, ListenError, Listener, ListenerConfig, UdpPort, gossip, known_roster::KnownRoster, task,
+};
 use wire::{identity::SecretKey, status::MemberStatus};
 
 use crate::{
@@ -13,7 +15,7 @@ use crate::{
     server::{ServeError, Server, ServerFailure},
 };
 
-/// How long the listener of the last role may keep the port. QUIC releases it when all its connections have drained.
+/// How long the listener of the last role may keep the TCP port, which it releases when its task has ended.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// What answers at the peer's address.
@@ -94,18 +96,18 @@ pub(super) fn bind_first(
     }
 }
 
-/// Binds the address that a post of this process has just vacated.
-pub(super) async fn bind_again(
+/// Listens at the addresses that a post of this process has just vacated.
+pub(super) async fn listen_again(
     key: &SecretKey,
-    address: SocketAddr,
+    port: &UdpPort,
     tcp: Option<SocketAddr>,
     config: &ListenerConfig,
 ) -> Result<Listener, ListenError> {
     let mut backoff = Backoff::between_ms(2, 50);
     let began = Instant::now();
     loop {
-        match Listener::bind(key, address, ListenerConfig { tcp, ..config.clone() }) {
-            Err(ListenError::Bind { source, .. } | ListenError::BindTcp { source, .. })
+        match Listener::on_port(key, port.clone(), ListenerConfig { tcp, ..config.clone() }) {
+            Err(ListenError::BindTcp { source, .. })
                 if source.kind() == io::ErrorKind::AddrInUse && began.elapsed() < RELEASE_TIMEOUT =>
             {
                 backoff.wait().await;

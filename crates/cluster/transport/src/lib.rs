@@ -34,6 +34,7 @@ pub mod leader_watch;
 pub mod listener;
 pub mod member_proof;
 mod organisation;
+mod port;
 mod proxy_variables;
 mod resolve;
 mod restart;
@@ -56,6 +57,7 @@ pub use self::{
     leader_watch::LeaderWatch,
     listener::{ListenError, Listener, ListenerStatistics},
     organisation::{CertificateFileError, CertificateFiles},
+    port::UdpPort,
     proxy_variables::ProxyVariables,
     stream::{Opening, Stream},
     tls::TlsError,

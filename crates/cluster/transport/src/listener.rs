@@ -12,13 +12,12 @@
 use std::{
     collections::VecDeque,
     io,
-    net::{SocketAddr, UdpSocket},
+    net::SocketAddr,
     sync::Arc,
     time::{Duration, SystemTime},
 };
 
 use quinn::{Endpoint, Incoming, ServerConfig, TokioRuntime};
-use socket2::SockRef;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     task::{AbortHandle, JoinSet},
@@ -33,11 +32,11 @@ use crate::{
     connection::{Connection, WeakConnection},
     key_proof,
     organisation::{CertificateFileError, CertificateFiles},
+    port::UdpPort,
     restart::recognise_connections,
     revocation::warn_of_expired_lists,
     tcp::{self, Carrier, TcpAcceptor},
     tls::{self, TlsError},
-    traffic::counted_udp,
 };
 
 /// The maximum number of connection attempts that QUIC buffers for [`Listener::accept`]. Further ones are
@@ -48,8 +47,6 @@ const INCOMING_BYTES_MAX: u64 = 4 * 1024 * 1024;
 /// The maximum number of these attempts that may wait for a handshake slot. Further ones are refused and may
 /// retry.
 const WAITING_MAX: usize = INCOMING_MAX / 2;
-/// The size of the socket's send buffer and of its receive buffer.
-const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 /// The longest time that [`Listener::close`] waits for the close frames to be delivered.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -68,16 +65,6 @@ pub enum ListenError {
     Certificates(#[from] CertificateFileError),
     #[error(transparent)]
     Tls(#[from] TlsError),
-}
-
-/// Enlarges the socket's buffers. All connections share this socket, and a thousand peers that respond at
-/// once would overflow the default size many times. The dropped packets would be resent only after their loss
-/// is detected.
-fn enlarge_buffers(socket: &UdpSocket) {
-    let socket = SockRef::from(socket);
-    // The operating system may grant less, which only reduces throughput.
-    let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
-    let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);
 }
 
 /// A listener's counters since it was bound.
@@ -110,7 +97,7 @@ pub struct Listener {
     certificates_modified: Option<[Option<SystemTime>; 3]>,
     /// The modification times of the last certificate files that failed to load.
     certificates_refused: Option<[Option<SystemTime>; 3]>,
-    local_address: SocketAddr,
+    port: UdpPort,
     /// One permit for each allowed connection.
     slots: Arc<Semaphore>,
     handshakes: JoinSet<Result<Established, HandshakeFailed>>,
@@ -161,36 +148,43 @@ impl Listener {
     /// # Errors
     /// [`ListenError::Bind`] or [`ListenError::BindTcp`] if an address is in use or is not local.
     pub fn bind(key: &SecretKey, address: SocketAddr, config: ListenerConfig) -> Result<Self, ListenError> {
+        let port = UdpPort::bind(address).map_err(|source| ListenError::Bind { address, source })?;
+        Self::on_port(key, port, config)
+    }
+
+    /// Like [`Listener::bind`], on the port of an earlier listener. That one and its connections receive nothing more over UDP.
+    ///
+    /// # Errors
+    /// [`ListenError::BindTcp`] if the TCP address is in use or is not local.
+    pub fn on_port(key: &SecretKey, port: UdpPort, config: ListenerConfig) -> Result<Self, ListenError> {
         let certificates_modified =
             config.connection.certificates.as_ref().map(CertificateFiles::modified_times);
         let server = Arc::new(server_config(key, &config)?);
-        let bind = |source| ListenError::Bind { address, source };
-        let socket = UdpSocket::bind(address).map_err(bind)?;
-        enlarge_buffers(&socket);
-        let socket = counted_udp(socket).map_err(bind)?;
-        let runtime = Arc::new(TokioRuntime);
-        let mut endpoint = endpoint_config();
-        recognise_connections(&mut endpoint, key, &config.reset_salt);
-        let endpoint = Endpoint::new_with_abstract_socket(endpoint, Some((*server).clone()), socket, runtime)
-            .map_err(bind)?;
-        let local_address = endpoint.local_addr().map_err(bind)?;
         let tcp = config.tcp.map(|address| {
             let streams_max =
                 config.connections_max.saturating_add(config.handshakes_max).saturating_add(WAITING_MAX);
             TcpAcceptor::bind(address, (*server).clone(), streams_max, config.handshake_timeout)
                 .map_err(|source| ListenError::BindTcp { address, source })
         });
+        let tcp = tcp.transpose()?;
+        let bind = |source| ListenError::Bind { address: port.address(), source };
+        let socket = port.next_socket().map_err(bind)?;
+        let runtime = Arc::new(TokioRuntime);
+        let mut endpoint = endpoint_config();
+        recognise_connections(&mut endpoint, key, &config.reset_salt);
+        let endpoint = Endpoint::new_with_abstract_socket(endpoint, Some((*server).clone()), socket, runtime)
+            .map_err(bind)?;
         let slots = config.connections_max.min(Semaphore::MAX_PERMITS);
         Ok(Self {
             endpoint,
-            tcp: tcp.transpose()?,
+            tcp,
             over_tcp: Vec::new(),
             server,
             key: key.clone(),
             config,
             certificates_modified,
             certificates_refused: None,
-            local_address,
+            port,
             slots: Arc::new(Semaphore::new(slots)),
             handshakes: JoinSet::new(),
             by_age: VecDeque::new(),
@@ -217,7 +211,13 @@ impl Listener {
     /// Returns the bound address, including the assigned port.
     #[must_use]
     pub fn local_address(&self) -> SocketAddr {
-        self.local_address
+        self.port.address()
+    }
+
+    /// Returns the UDP port, for a later [`Listener::on_port`].
+    #[must_use]
+    pub fn port(&self) -> UdpPort {
+        self.port.clone()
     }
 
     /// Returns the bound TCP address, including the assigned port.

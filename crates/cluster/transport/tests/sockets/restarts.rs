@@ -1,9 +1,14 @@
-//! Tests that a restarted node resets its old connections, so that peers need not wait for a timeout.
+//! Tests a listener that follows another at the same address: it resets old connections, or takes over a port in use.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{
+    net::{SocketAddr, UdpSocket},
+    time::Duration,
+};
 
 use tokio::runtime::Runtime;
-use transport::{Connection, ConnectionConfig, ConnectionLost, Listener, ListenerConfig, connect_with};
+use transport::{
+    CloseCode, Connection, ConnectionConfig, ConnectionLost, Listener, ListenerConfig, connect_with,
+};
 
 use crate::support::{TIMEOUT, key, loopback, with_timeout};
 
@@ -76,4 +81,38 @@ fn ends_no_connection(listen: impl FnOnce(SocketAddr) -> Listener) {
         let _again = listen_at(address, 1);
         assert_eq!(with_timeout(connection.closed()).await, ConnectionLost::Restarted);
     });
+}
+
+/// Returns the client's end and the listener's end of a new connection.
+async fn call(listener: &mut Listener, key_number: u8) -> (Connection, Connection) {
+    let address = listener.local_address().to_string();
+    let own_key = key(2);
+    let config = long_idle_timeout();
+    let connecting = connect_with(&own_key, key(key_number).node_id(), &address, TIMEOUT, &config);
+    let (client, accepted) = tokio::join!(connecting, with_timeout(listener.accept()));
+    (client.expect("it connects"), accepted.expect("the node listens"))
+}
+
+#[tokio::test]
+async fn a_listener_takes_over_a_port_that_an_old_connection_still_holds() {
+    let mut first = listen_at(loopback(), 1);
+    let (client, accepted) = call(&mut first, 1).await;
+    let port = first.port();
+    drop(first);
+    let mut second =
+        Listener::on_port(&key(3), port, ListenerConfig::default()).expect("it needs no new port");
+    for _ in 0..10 {
+        call(&mut second, 3).await;
+    }
+    accepted.close(CloseCode::Finished, "the role has changed");
+    let lost = with_timeout(client.closed()).await.to_string();
+    assert!(lost.contains("the role has changed"), "{lost}");
+}
+
+#[test]
+fn nobody_else_gets_a_port_between_two_listeners() {
+    let runtime = Runtime::new().expect("a runtime");
+    let port = runtime.block_on(async { listen_at(loopback(), 1).port() });
+    drop(runtime);
+    assert!(UdpSocket::bind(port.address()).is_err());
 }
