@@ -19,6 +19,13 @@ const UNACKNOWLEDGED_PACKETS_MAX: u32 = 8;
 /// then stays below the 64 KiB that the kernel accepts in one call.
 pub(crate) const DATAGRAM_BYTES_MAX: u16 = 6000;
 
+/// The size of each of an endpoint's 32 receive buffers, in datagrams of the largest size.
+///
+/// quinn would take 64, the most datagrams that Linux joins for one read, and each outgoing connection would begin by zeroing
+/// 12 MB. But Linux also joins no more than 64 KiB of UDP (`skb_gro_receive`), and this size holds 64 datagrams of Ethernet too.
+pub(crate) const RECEIVE_SEGMENTS_MAX: usize = 16;
+const _: () = assert!(RECEIVE_SEGMENTS_MAX * DATAGRAM_BYTES_MAX as usize >= 64 * 1024);
+
 pub(crate) fn endpoint_config() -> EndpointConfig {
     let mut config = EndpointConfig::default();
     // This fails only for a size below QUIC's minimum, and then the default applies.

@@ -182,7 +182,7 @@ pub async fn connect_with(
 }
 
 /// Reusable QUIC endpoints for a node that reconnects repeatedly. Each attempt binds a new socket, because
-/// the route may have changed, but reuses QUIC's 12 MB receive buffer. Otherwise a thousand workers in one
+/// the route may have changed, but reuses QUIC's 3 MB receive buffer. Otherwise a thousand workers in one
 /// process would all zero new buffers at once.
 #[derive(Debug, Default)]
 pub struct ClientEndpoints {

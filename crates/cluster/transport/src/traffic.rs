@@ -16,6 +16,8 @@ use quinn::{
     udp::{RecvMeta, Transmit},
 };
 
+use crate::config::RECEIVE_SEGMENTS_MAX;
+
 static SENT_BYTES: AtomicU64 = AtomicU64::new(0);
 static RECEIVED_BYTES: AtomicU64 = AtomicU64::new(0);
 
@@ -80,7 +82,7 @@ impl AsyncUdpSocket for CountedSocket {
     }
 
     fn max_receive_segments(&self) -> usize {
-        self.0.max_receive_segments()
+        self.0.max_receive_segments().min(RECEIVE_SEGMENTS_MAX)
     }
 
     fn may_fragment(&self) -> bool {
