@@ -142,8 +142,8 @@ fn a_removed_member_deletes_only_the_coordinators_files_and_serves_its_page_thro
 
 /// Passes a worker's handshake to a member, and delays the worker's answer, so that the member measures a long round trip.
 fn call_over_a_slow_link(cluster: &PeerCluster, number: usize) {
-    // QUIC drains a connection for nine times its first round trip. A handshake may take ten seconds.
-    const ROUND_TRIP: Duration = Duration::from_secs(8);
+    // QUIC then drains the connection for over a minute. A handshake may take ten seconds.
+    const ROUND_TRIP: Duration = Duration::from_secs(9);
     let member: SocketAddr = cluster.address(number).parse().expect("a loopback address");
     let link = UdpSocket::bind("127.0.0.1:0").expect("a free port");
     link.set_read_timeout(Some(TIMEOUT)).expect("a positive time");
