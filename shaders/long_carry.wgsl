@@ -35,7 +35,7 @@ fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) i
     workgroupBarrier();
 
     let start = place * BLOCK_WORDS;
-    if place > 0u && start < result.words {
+    if place > 0u && start < result.words && number < result.count {
         let address = result.address + number * result.stride + start;
         let record = record_of(id.y, block);
         let ripple = vec2<u32>(atomicLoad(&nearest) & 1u, 0u);

@@ -27,7 +27,7 @@ struct Source {
     stride: u32,
 }
 
-fn first_carry() -> vec2<u32> {
+fn first_carry(result: u32) -> vec2<u32> {
     return vec2<u32>(0u, 4u);
 }
 

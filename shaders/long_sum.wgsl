@@ -1,7 +1,8 @@
-// Writes the sum of one or two operands, each of which may be cut, shifted and negated, in that order.
+// Writes sums of one or two operands, each of which may be cut, shifted and negated, in that order. Result y has the
+// operands 2y and 2y + 1.
 //
 // For each operand, `work.arguments` has the word and the bit that move to bit 0, and the word and the bit at which it
-// is cut. The first two words of `work.arguments[2]` are all ones for an operand that is negated.
+// is cut. The first two words of `work.pairs[y]` are all ones for an operand that is negated.
 //!include shared/word64.wgsl
 //!include shared/receipt.wgsl
 //!include long/work.wgsl
@@ -11,15 +12,16 @@
 struct Source {
     first: Number,
     second: Number,
+    result: u32,
 }
 
 // A negation is the complement plus 1.
-fn first_carry() -> vec2<u32> {
-    return vec2<u32>((work.arguments[2].x & 1u) + (work.arguments[2].y & 1u), 0u);
+fn first_carry(result: u32) -> vec2<u32> {
+    return vec2<u32>((work.pairs[result].x & 1u) + (work.pairs[result].y & 1u), 0u);
 }
 
 fn source_of(result: u32, number: u32) -> Source {
-    return Source(number_of(work.operands[0], number), number_of(work.operands[1], number));
+    return Source(number_of(work.operands[2u * result], number), number_of(work.operands[2u * result + 1u], number), result);
 }
 
 fn word_below(number: Number, index: u32, cut: vec2<u32>) -> u32 {
@@ -39,10 +41,11 @@ fn shifted_words(number: Number, index: u32, shape: vec4<u32>) -> vec4<u32> {
 }
 
 fn columns_at(source: Source, index: u32) -> Columns {
+    let negations = work.pairs[source.result];
     var sum = Columns();
-    sum.low = shifted_words(source.first, index, work.arguments[0]) ^ work.arguments[2].xxxx;
-    if work.results[0].addends > 1u {
-        let second = shifted_words(source.second, index, work.arguments[1]) ^ work.arguments[2].yyyy;
+    sum.low = shifted_words(source.first, index, work.arguments[2u * source.result]) ^ negations.xxxx;
+    if work.results[source.result].addends > 1u {
+        let second = shifted_words(source.second, index, work.arguments[2u * source.result + 1u]) ^ negations.yyyy;
         sum = columns_plus(sum, second, vec4<u32>(0u));
     }
     return sum;

@@ -1,4 +1,4 @@
-// Describes a long number to the host. A workgroup takes one stretch of the number, or of its complement if it is
+// Describes long numbers to the host. A workgroup takes one stretch of a number, or of its complement if it is
 // negative. It reports the sign, the stretch's length without leading zeros, its top word, and the residue of the words
 // below that one.
 //
@@ -22,8 +22,8 @@ fn magnitude_word(stretch: Number, index: u32) -> u32 {
 fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) invocation: u32) {
     let group = work.first_group + id.x;
     let m = Modulus(from_pair(work.arguments[0].xy), work.arguments[0].z, from_pair(work.arguments[1].xy));
-    let whole = number_of(work.operands[0], 0u);
-    let start = group * work.arguments[0].w;
+    let whole = number_of(work.operands[id.y], 0u);
+    let start = min(group * work.arguments[0].w, whole.words);
     let stretch = Number(whole.address + start, min(work.arguments[0].w, whole.words - start), whole.sign);
     if invocation == 0u {
         atomicStore(&significant_words, 0u);
@@ -50,18 +50,18 @@ fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) i
     residues[invocation] = to_pair(form);
     workgroupBarrier();
 
-    if invocation == 0u {
+    if invocation == 0u && start < whole.words {
         var total = word(0u, 0u);
         for (var left = INVOCATIONS; left > 0u; left -= 1u) {
             total = add_modulo(product_modulo(total, m.square, m), from_pair(residues[left - 1u]), m);
         }
         total = from_montgomery(total, m);
-        let report = work.results[0].address + group * work.results[0].stride;
+        let report = work.results[id.y].address + group * work.results[id.y].stride;
         memory[report] = stretch.sign;
         memory[report + 1u] = significant;
         memory[report + 2u] = magnitude_word(stretch, lower.words);
         memory[report + 3u] = word_low(total);
         memory[report + 4u] = word_high(total);
     }
-    sign_receipt(id.x, invocation);
+    sign_receipt(id.x, invocation + id.y);
 }

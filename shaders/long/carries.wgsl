@@ -1,7 +1,7 @@
 // Writes the words of results from their columns, and propagates the carries within each block. `long_carry.wgsl`
 // propagates them between blocks. A result is taken modulo its width.
 //
-// The including kernel defines `first_carry()`, `source_of(result, number)` and `columns_at(source, index)`.
+// The including kernel defines `first_carry(result)`, `source_of(result, number)` and `columns_at(source, index)`.
 
 // The values of four adjacent columns, each below 2^91.
 struct Columns {
@@ -36,7 +36,7 @@ fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) i
     let address = result.address + number * result.stride;
     let source = source_of(id.y, number);
 
-    var carry = select(vec2<u32>(0u), first_carry(), start == 0u);
+    var carry = select(vec2<u32>(0u), first_carry(id.y), start == 0u);
     var lowest = vec2<u32>(0u);
     var upper = ONES;
     var index = start;

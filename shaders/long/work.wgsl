@@ -27,8 +27,8 @@ struct Work {
     chunks: u32,
     records: u32,
     // Each kernel says what these mean.
-    arguments: array<vec4<u32>, 3>,
-    // For each result, the operands of its products: x times y, and z times w.
+    arguments: array<vec4<u32>, 6>,
+    // For each result, the operands of its products: x times y, and z times w. Some kernels read it otherwise.
     pairs: array<vec4<u32>, 3>,
     results: array<Batch, 3>,
     operands: array<Batch, 6>,

@@ -16,8 +16,9 @@ const COUNTS_STEPS: bool = POINT_STEPS != 0u;
 
 struct Piece {
     length: u32,
-    // The limbs of each variable at the first point.
+    // The limbs of each variable at the first point of the piece's stretch, and the points from there to the piece.
     first: array<u32, POINT_LIMBS>,
+    skipped: u32,
     // The index of the piece's further words in `Work::words`.
     rest: u32,
 }
@@ -32,7 +33,10 @@ struct Work {
     slice_turns: u32,
     // For `queued.wgsl`: 1 if the points are screened, or else 0.
     screens: u32,
-    // PIECE_WORDS for each piece: its length, its first point, and the lines of `sieve.wgsl`. Their primes follow.
+    // A *stretch* is adjacent pieces of one length. Unless HAS_STRETCHES, each piece is one, and this count is 0.
+    stretches: u32,
+    // PIECE_WORDS for the first piece of each stretch: its length, its first point, and the lines of `sieve.wgsl`. The
+    // indices of those pieces follow.
     words: array<u32>,
 }
 
@@ -115,10 +119,31 @@ fn point_stop(offset: u32, steps: u32) -> u32 {
     return select(NO_STOP, 2u * offset + is_deferred, (is_deferred | is_counterexample) != 0u);
 }
 
+fn stretch_start(stretch: u32) -> u32 {
+    return work.words[work.stretches * PIECE_WORDS + stretch];
+}
+
+// Finds the stretch of a piece by bisection.
+fn stretch_of(index: u32) -> u32 {
+    var stretch = 0u;
+    for (var left = work.stretches; left > 1u; left -= left >> 1u) {
+        let middle = stretch + (left >> 1u);
+        stretch = select(stretch, middle, stretch_start(middle) <= index);
+    }
+    return stretch;
+}
+
 fn piece_at(index: u32) -> Piece {
-    let start = index * PIECE_WORDS;
+    var stretch = index;
+    var earlier_pieces = 0u;
+    if HAS_STRETCHES != 0u {
+        stretch = stretch_of(index);
+        earlier_pieces = index - stretch_start(stretch);
+    }
+    let start = stretch * PIECE_WORDS;
     var piece: Piece;
     piece.length = work.words[start];
+    piece.skipped = earlier_pieces * piece.length;
     for (var limb = 0u; limb < POINT_LIMBS; limb += 1u) {
         piece.first[limb] = work.words[start + 1u + limb];
     }
@@ -130,7 +155,8 @@ fn piece_at(index: u32) -> Piece {
 fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) group: vec3<u32>) {
     let team_size = 1u << work.team_shift;
     let member = local & (team_size - 1u);
-    let index = (group.x * WORKGROUP + local) >> work.team_shift;
+    // A team with stretches is a workgroup, and a card computes what all its invocations share only once.
+    let index = select((group.x * WORKGROUP + local) >> work.team_shift, group.x, HAS_STRETCHES != 0u);
     let has_piece = index < work.count;
     var piece = piece_at(select(0u, index, has_piece));
     piece.length = select(0u, piece.length, has_piece);

@@ -8,6 +8,7 @@
 // Totals are sums and extremes, so the order does not matter. The generator adds these functions:
 //
 //     fn sieve_lines(piece: Piece, local: u32) -> bool
+//     fn note_factor(line: Line, number: u32, index: u32, prime: u32)
 //     fn screen(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals
 
 // A screen pays if it postpones fewer than one in this many points. A postponed point repeats the screen's work.
@@ -17,9 +18,9 @@ const LOOPING_POSTPONED_COST: u32 = 4u;
 // 0 or 1. The result of `screen` means nothing if it is set.
 var<private> is_postponed: u32;
 
-// Returns the offset of the gate's value at `index`. The line may reach beyond the piece.
-fn gate_offset(index: u32) -> u32 {
-    return ((index << lines[0].halving) - lines[0].origin) * lines[0].direction;
+// Returns the offset in the piece of the gate's value at `index`. The line may reach beyond the piece.
+fn gate_offset(piece: Piece, index: u32) -> u32 {
+    return ((index << lines[0].halving) - lines[0].origin) * lines[0].direction - piece.skipped;
 }
 
 // A line may run against the points, so an invocation goes on with those before its stop.
@@ -48,12 +49,12 @@ fn evaluate_piece(piece: Piece, local: u32) -> Report {
         load_steps();
         while queue.left > 0u && steps_taken <= steps_max {
             let index = take_index();
-            let offset = select(index, gate_offset(index), is_gated);
+            let offset = select(index, gate_offset(piece, index), is_gated);
             if begin_point(piece, offset, report.stop, SCREEN_LOOPS) {
                 if SCREEN_LOOPS > 0u {
                     load_steps();
                 }
-                let totals = screen(piece.first, offset);
+                let totals = screen(piece.first, piece.skipped + offset);
                 let stop = point_stop(offset, SCREEN_STEPS);
                 if SCREEN_LOOPS > 0u {
                     store_steps();
@@ -73,10 +74,10 @@ fn evaluate_piece(piece: Piece, local: u32) -> Report {
     open_queue(IndexSet(start, select(candidates, piece.length, screens), !is_gated && !screens), local);
     while queue.left > 0u && steps_taken <= steps_max {
         let index = take_index();
-        let offset = select(index, gate_offset(index), is_gated && !screens);
+        let offset = select(index, gate_offset(piece, index), is_gated && !screens);
         if begin_point(piece, offset, report.stop, POINT_LOOPS) {
             load_steps();
-            report.totals = merged(report.totals, evaluate(piece.first, offset));
+            report.totals = merged(report.totals, evaluate(piece.first, piece.skipped + offset));
             report.stop = min(report.stop, point_stop(offset, POINT_STEPS));
             store_steps();
         }

@@ -27,7 +27,8 @@ struct Line {
     origin: u32,
     direction: u32,
     halving: u32,
-    // The number of primes to sieve with, their sum, and how many of the first ones all invocations take together.
+    // The number of primes to sieve with, the sum of their words, and how many of the first ones all invocations take
+    // together.
     primes: u32,
     primes_sum: u32,
     shared_primes: u32,
@@ -55,6 +56,9 @@ struct Multiples {
     step: u32,
 }
 
+// The odd primes below 2^22.
+@group(0) @binding(2) var<storage, read> sieving_primes: array<SievingPrime>;
+
 var<private> lines: array<Line, LINES>;
 var<private> factor_node: u32;
 // For each line, the sum of the primes that the workgroup has read, and the number of nodes that it has asked for.
@@ -81,6 +85,10 @@ fn read_line(piece: Piece, number: u32) -> Line {
     line.digit_bits = piece_word(piece, number, 11u);
     line.first = word(piece_word(piece, number, 12u), piece_word(piece, number, 13u));
     line.stride = word(piece_word(piece, number, 14u), piece_word(piece, number, 15u));
+    // Offsets count from the first point of the stretch.
+    line.origin -= line.direction * piece.skipped;
+    let distance = word_multiply_low(word_shift_right(line.stride, line.halving), word(piece.skipped, 0u));
+    line.first = select(word_subtract(line.first, distance), word_add(line.first, distance), line.direction == 1u);
     return line;
 }
 
@@ -94,11 +102,6 @@ fn open_line(piece: Piece, number: u32, lists_factors: bool, local: u32) {
         atomicStore(&primes_sums[number], 0u);
         atomicStore(&node_counts[number], 0u);
     }
-}
-
-fn sieving_prime(rank: u32) -> SievingPrime {
-    let value = work.words[work.count * PIECE_WORDS + rank];
-    return SievingPrime(value, 0xffffffffu / value);
 }
 
 // Barrett's estimate of the quotient is too small by at most 1.
@@ -164,9 +167,9 @@ fn cross_out_patterns(line: Line, local: u32) -> u32 {
     var firsts: array<u32, PATTERNED_PRIMES>;
     var sum = 0u;
     for (var rank = 0u; rank < min(line.primes, PATTERNED_PRIMES); rank += 1u) {
-        let prime = sieving_prime(rank);
+        let prime = sieving_primes[rank];
         firsts[rank] = multiples_of(prime, residue(digits, line.digit_bits, prime), 2u, true).first;
-        sum += prime.value;
+        sum += prime.value + prime.reciprocal;
     }
     for (var position = local; position < bitmap_words(line.length) && line.primes > 0u; position += WORKGROUP) {
         var bits = pattern_bits(3u, 0x49249249u, firsts[0], position);
@@ -199,17 +202,17 @@ fn cross_out(number: u32, lists_factors: bool, has_short_stride: bool, local: u3
     for (; round < rounds; round += 1u) {
         let is_shared = round < line.shared_primes;
         let rank = select(line.shared_primes + (round - line.shared_primes) * WORKGROUP + local, round, is_shared);
-        let prime = sieving_prime(min(rank, line.primes - 1u));
+        let prime = sieving_primes[min(rank, line.primes - 1u)];
         let stride_residue = select(residue(stride, line.digit_bits, prime), word_low(line.stride), has_short_stride);
         let multiples = multiples_of(prime, residue(first, line.digit_bits, prime), stride_residue, has_short_stride);
         let has_multiples = rank < line.primes && multiples.first < line.length;
         let step = multiples.step * select(1u, WORKGROUP, is_shared);
-        sum += select(0u, prime.value, rank < line.primes && (!is_shared || local == 0u));
+        sum += select(0u, prime.value + prime.reciprocal, rank < line.primes && (!is_shared || local == 0u));
         var index = select(line.length, multiples.first + select(0u, local * multiples.step, is_shared), has_multiples);
         // Most primes have one multiple or none. With the test at its end, the loop then takes a single turn.
         loop {
             if index < line.length && lists_factors {
-                list_factor(line, number, index, prime.value);
+                note_factor(line, number, index, prime.value);
             } else if index < line.length {
                 clear_bit(line.start, index);
             }

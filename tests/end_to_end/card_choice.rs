@@ -46,11 +46,8 @@ struct InstantCards {
 
 impl Gpus for InstantCards {
     fn in_service(&self) -> Vec<ServingCard> {
-        let card = |number| ServingCard {
-            unit: Unit::Gpu(number),
-            device: "instant".to_owned(),
-            decimals_gain: 9.0,
-        };
+        let card =
+            |number| ServingCard { unit: Unit::Gpu(number), device: "instant".to_owned(), is_hardware: true };
         (0..self.count.load(Ordering::Relaxed)).map(card).collect()
     }
 
@@ -202,7 +199,7 @@ fn the_cores_begin_anew_where_a_card_gives_up() {
 
 #[test]
 fn an_audit_says_gpu_if_a_card_has_summed_one_of_its_series() {
-    let sharing = SharingCluster::start(1, PlacerOptions::default());
+    let sharing = SharingCluster::start(1, PlacerOptions { prefers_cards: true, ..PlacerOptions::default() });
     let table = "constant = \"ln(10)\"\ndecimals = 3000\n[policy]\nmode = \"audited\"\naudit = 1";
     let report = sharing.report_of(sharing.submit("digits", table));
     assert_eq!(of_ballots(&report, "/domain/engine"), json!(["cpu", "gpu"]));

@@ -24,7 +24,7 @@ const ENGINES: [&str; 4] =
     ["crates/engines/", "crates/user/user_files/src/digit_file/", "sandbox/src/", "worker/src/programs/"];
 
 /// Tests and benchmarks that lie outside the folders `tests` and `benches`.
-const TEST_FOLDERS: [&str; 2] = ["fuzz/", "worker/src/command/bench/"];
+const TEST_FOLDERS: [&str; 2] = ["fuzz/", "worker/src/command/rates/"];
 
 /// Returns the module of each kind.
 fn kind_modules() -> BTreeSet<&'static str> {

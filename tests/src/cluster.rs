@@ -158,6 +158,11 @@ impl Cluster {
     /// Starts a worker without waiting for it to join.
     #[must_use]
     pub fn spawn_worker(&self, spec: &WorkerSpec<'_>) -> Process {
+        Process::start(&mut self.worker_command(spec))
+    }
+
+    #[must_use]
+    pub fn worker_command(&self, spec: &WorkerSpec<'_>) -> Command {
         let through: Vec<&str> =
             spec.through.iter().flat_map(|address| ["--address", address.as_str()]).collect();
         let token = self.token(spec.operator, &through);
@@ -178,7 +183,7 @@ impl Cluster {
         worker.args(spec.checkpoint_every.iter().flat_map(|every| ["--checkpoint-every", every]));
         worker.args(spec.programs.then_some("--programs"));
         worker.args(spec.gpu.flags());
-        Process::start(&mut worker)
+        worker
     }
 
     /// Starts a worker and waits until it has joined.

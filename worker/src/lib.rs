@@ -11,6 +11,7 @@
 //! | [`placement`] | decides whether a card or the cores compute a task |
 //! | [`state`] | keeps outcomes and checkpoints on the disk |
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
+//! | [`card_processes`] | counts the processes of cards as a part of the worker |
 //! | `load` | measures how busy the cores and cards are |
 //! | `pieces` | fetches the pieces of a job's files, from the coordinator and from other workers |
 //! | [`programs`] | runs users' programs in sandboxes |
@@ -27,6 +28,7 @@
 extern crate cli as _;
 
 pub mod alone;
+pub mod card_processes;
 pub mod config;
 pub mod embedded;
 pub mod executor;

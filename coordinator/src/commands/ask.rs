@@ -78,8 +78,8 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
         // The coordinator explains what is wrong with a question that has no plan.
         _ => GpuUse::None,
     };
-    let cluster =
-        interruptible(EmbeddedCluster::start(EmbeddedConfig { gpus, ..EmbeddedConfig::of(3) })).await?;
+    let config = EmbeddedConfig { gpus, gpu_driving: arguments.preference.driving, ..EmbeddedConfig::of(3) };
+    let cluster = interruptible(EmbeddedCluster::start(config)).await?;
     let result = ask_on(&cluster.target(), None, arguments).await;
     cluster.stop().await;
     result

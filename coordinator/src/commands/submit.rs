@@ -119,6 +119,7 @@ async fn run_embedded(
     let config = EmbeddedConfig {
         liar: arguments.embedded_liar,
         gpus,
+        gpu_driving: arguments.preference.driving,
         programs,
         cores,
         ..EmbeddedConfig::of(workers)

@@ -2,8 +2,15 @@
 
 use std::{env, ffi::OsString, fs, io, path::Path, process::Stdio};
 
+use cli::worker_args::GpuDrivingArgs;
 use job::{plan::Plan, policy::Policy, task::Weight};
-use tokio::process::{Child, Command};
+use serde_json::Value;
+use tokio::{
+    io::{AsyncBufReadExt as _, BufReader},
+    process::{Child, ChildStderr, Command},
+};
+use tracing::warn;
+use transport::task;
 use wire::{domain::Axis, token::Token};
 use worker::embedded::{CoreSharing, EmbeddedWorkers};
 
@@ -53,7 +60,12 @@ fn may_have_card() -> bool {
 }
 
 /// Starts `workers` in the executable `worker` beside this one. It exits when its standard input is closed.
-pub(super) fn start_process(workers: &EmbeddedWorkers, token: &Token, gpus: GpuUse) -> io::Result<Child> {
+pub(super) fn start_process(
+    workers: &EmbeddedWorkers,
+    token: &Token,
+    gpus: GpuUse,
+    driving: GpuDrivingArgs,
+) -> io::Result<Child> {
     let token_file = workers.dir.join("token");
     // Only the owner can read the directory, so the token is safe there.
     fs::write(&token_file, token.to_text())?;
@@ -61,15 +73,36 @@ pub(super) fn start_process(workers: &EmbeddedWorkers, token: &Token, gpus: GpuU
     at_token.push(token_file);
     let mut command =
         Command::new(env::current_exe()?.with_file_name(format!("worker{}", env::consts::EXE_SUFFIX)));
-    command.args(["--config", "", "--log", "error"]);
+    command.args(["--config", "", "--log", "off,worker::gpus=warn", "--log-format", "json"]);
     command.arg("--join").arg(at_token);
     command.arg("--state-dir").arg(&workers.dir);
     command.arg("--copies").arg(workers.honest.to_string());
     command.arg("--embedded").arg(if gpus == GpuUse::WhereFaster { "hardware" } else { "any" });
     command.args((gpus == GpuUse::Preferred).then_some("--prefer-gpu"));
+    command.args(driving.flags());
     command.args(workers.liar.then_some("--embedded-liar"));
     command.args((workers.cores == CoreSharing::InTurns).then_some("--embedded-turns"));
-    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true).spawn()
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()?;
+    if let Some(log) = child.stderr.take() {
+        task::spawn(repeat_failures(log));
+    }
+    Ok(child)
+}
+
+/// Logs the failures of cards, and drops what their drivers print.
+async fn repeat_failures(log: ChildStderr) {
+    let mut lines = BufReader::new(log).split(b'\n');
+    while let Ok(Some(line)) = lines.next_segment().await {
+        let event: Value = serde_json::from_slice(&line).unwrap_or_default();
+        if let Some(message) = event["fields"]["message"].as_str() {
+            warn!(error = event["fields"]["error"].as_str(), "{message}");
+        }
+    }
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ use std::{
 };
 
 use checker::memory::ClusterKind;
+use cli::worker_args::GpuDrivingArgs;
 use ledger::Durability;
 use tokio::{process::Child, sync::mpsc};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -64,6 +65,7 @@ pub struct EmbeddedConfig {
     pub liar: bool,
     /// The GPUs that the honest workers share.
     pub gpus: GpuUse,
+    pub gpu_driving: GpuDrivingArgs,
     /// Whether the workers run the programs of jobs.
     pub programs: bool,
     pub cores: CoreSharing,
@@ -114,6 +116,7 @@ impl EmbeddedConfig {
             workers,
             liar: false,
             gpus: GpuUse::None,
+            gpu_driving: GpuDrivingArgs::default(),
             programs: false,
             cores: CoreSharing::Divided,
             durability: Durability::Memory,
@@ -163,7 +166,7 @@ impl EmbeddedCluster {
         let process = match config.gpus {
             GpuUse::None => None,
             // The executable `worker` need not be installed.
-            gpus => cards::start_process(&workers, &token, gpus).ok(),
+            gpus => cards::start_process(&workers, &token, gpus, config.gpu_driving).ok(),
         };
         let stop_workers = stop.child_token();
         let (errors, worker_errors) = mpsc::channel(1);

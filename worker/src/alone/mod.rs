@@ -187,7 +187,10 @@ pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, Alo
         return Err(AloneError::NoKernel);
     }
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(threads.get()).build()?;
+    let pool = rayon::ThreadPoolBuilder::new()
+        .thread_name(|number| format!("compute-{number}"))
+        .num_threads(threads.get())
+        .build()?;
     let report = compute_all(&plan, &pieces, arguments, &pool, threads, gpus)?;
     if arguments.json {
         println!("{}", to_json(&spec, &report, threads.get()));
@@ -268,6 +271,7 @@ fn compute_all(
         None => Box::new(std::io::sink()),
     };
     let started = Instant::now();
+    let mut preparing = Duration::ZERO;
     let mut assembler = ResultAssembler::new(plan);
     let mut phases: Vec<(&'static str, Duration)> = Vec::new();
     let mut digests = Vec::new();
@@ -291,6 +295,7 @@ fn compute_all(
         let _memory = reserve(index, &task, formula, threads)?;
         let control = control_with(programs.as_ref(), pieces);
         let _checkpoint_guard = checkpoints.as_ref().map(|store| store.attach(&control, &task.id(), formula));
+        preparing += gpus.map_or(Duration::ZERO, |gpus| prepare_card(gpus, &task));
         let task_started = Instant::now();
         let (computed, computing) =
             pool.install(|| parallel::measure(|| compute_task(index, &task, formula, &control, gpus)));
@@ -339,7 +344,7 @@ fn compute_all(
     Ok(ComputeReport {
         tasks,
         phases,
-        elapsed: started.elapsed(),
+        elapsed: started.elapsed().saturating_sub(preparing),
         measured,
         counts,
         superfluous,
@@ -365,6 +370,15 @@ fn output_writer(plan: &Plan, out: &Path) -> Result<Option<OutputWriter>, AloneE
         std::io::ErrorKind::AlreadyExists => AloneError::Exists(path),
         _ => AloneError::File { action: "write", path, source },
     })
+}
+
+/// Returns the time of the card's known-answer tests, which is no part of the job's.
+fn prepare_card(gpus: &dyn Gpus, task: &Task) -> Duration {
+    let started = Instant::now();
+    if let Some(card) = gpus.in_service().pop().filter(|_| task.engines().contains(&Engine::Gpu)) {
+        gpus.prepare(card.unit, task);
+    }
+    started.elapsed()
 }
 
 /// Computes one task, and returns the engine that a ballot would name.

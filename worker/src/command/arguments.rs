@@ -6,7 +6,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use cli::{
     TlsArgs,
     screening::{FindingsFormatArgs, parse_screening_time},
-    worker_args::{JOIN_VARIABLE, WorkerArgs},
+    worker_args::{GpuDrivingArgs, JOIN_VARIABLE, WorkerArgs},
 };
 use gpu::{GpuChoice, screening::CardScreeningOptions};
 use job::drill::Misbehaviour;
@@ -39,7 +39,8 @@ pub(crate) enum WorkerCommand {
     Compute(WorkerComputeArguments),
     /// List this machine's GPUs, and what keeps a GPU from working
     ///
-    /// The list has the name, type, driver, supported kernels and speed of each GPU.
+    /// The list has the name, type, driver and speed of each GPU, and says which families of kernels pass their
+    /// tests on it.
     #[command(after_help = examples::GPUS)]
     Gpus(ListGpus),
     /// Measure the speed of this machine's CPU and GPUs
@@ -66,6 +67,7 @@ pub(crate) enum WorkerCommand {
 
 /// The arguments for joining a cluster.
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct WorkerJoinArguments {
     /// Join a cluster with the token that `coordinator token` printed. `@FILE` reads the token from a file,
     /// and `-` from standard input, which keeps it out of the process list. Only the first start needs it
@@ -86,6 +88,9 @@ pub(crate) struct WorkerJoinArguments {
     /// Run the --copies workers of an embedded cluster, with these GPUs, until standard input closes
     #[arg(long, value_name = "GPUS", value_enum, hide = true, conflicts_with = "gpu")]
     pub embedded: Option<EmbeddedGpuKind>,
+    /// Drive a GPU for the worker at the other end of standard input
+    #[arg(long, hide = true)]
+    pub card_process: bool,
     /// Add an embedded worker that is always wrong
     #[arg(long, hide = true, requires = "embedded")]
     pub embedded_liar: bool,
@@ -115,11 +120,15 @@ pub(crate) struct WorkerComputeArguments {
     /// Without a value, it uses a hardware GPU, or a software GPU if there is no other
     #[arg(long, value_name = "NAME|INDEX", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub gpu: Option<GpuChoice>,
+    #[command(flatten)]
+    pub driving: GpuDrivingArgs,
 }
 
 /// The arguments of `worker gpus`.
 #[derive(Debug, Args)]
 pub(crate) struct ListGpus {
+    #[command(flatten)]
+    pub driving: GpuDrivingArgs,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,

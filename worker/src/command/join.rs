@@ -10,8 +10,9 @@ use cli::{
     known_coordinators::KnownCoordinators,
     next_signal, paths,
     secret::{self, SecretError},
+    worker_args::GpuDrivingArgs,
 };
-use gpu::{GpuAdapter, GpuChoice, GpuError, exit_without_drivers, quiet_drivers};
+use gpu::{GpuChoice, quiet_drivers};
 use job::drill::{MachineFault, Misbehaviour};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -36,8 +37,16 @@ use worker::{
 
 use crate::{
     arguments::{WorkerArguments, WorkerCommand, WorkerComputeArguments, WorkerJoinArguments},
-    bench::{self, measure::MeasureError},
-    gpus::{self, GpuOptions, GpuPool},
+    bench,
+    gpus::{
+        self,
+        failure::CardFailure,
+        listing::{AdapterListing, ListedAdapter},
+        pool::{Admission, GpuPool},
+        single_use,
+        slot::GpuOptions,
+    },
+    rates::measure::MeasureError,
     screen, shared_cards, survey,
 };
 
@@ -74,7 +83,7 @@ pub(crate) enum WorkerExitError {
     Token(#[from] TokenError),
     /// A requested GPU is missing or unusable.
     #[error("--gpu: {0}")]
-    Gpu(#[from] GpuError),
+    Gpu(#[from] CardFailure),
     /// User programs are enabled, but the sandbox is missing.
     #[error("--programs: {0}")]
     Programs(#[from] NoSandbox),
@@ -104,7 +113,7 @@ impl WorkerExitError {
             | Self::DrillNeedsGpu
             | Self::Worker(WorkerError::DrillLacksUnit { .. })
             | Self::Programs(_)
-            | Self::Measure(MeasureError::Gpu(_) | MeasureError::OutOfReach(_)) => NEITHER,
+            | Self::Measure(MeasureError::Card { .. } | MeasureError::OutOfReach(_)) => NEITHER,
             Self::Alone(error) => error.exit_code(),
             Self::Worker(WorkerError::Refused(_)) => REFUSED,
             Self::Worker(WorkerError::Hardware(_)) => BROKEN,
@@ -125,7 +134,7 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
     // These must run before any other thread exists.
     quiet_drivers();
     gpu::shader_cache::separate(&paths::shader_cache(), MachineIdentity::own().until_reboot);
-    match arguments.command {
+    let ended = match arguments.command {
         Some(WorkerCommand::Compute(compute)) => compute_alone(&compute),
         Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),
         Some(WorkerCommand::Bench(arguments)) => Ok(bench::run(&arguments)?),
@@ -134,15 +143,27 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
             print!("{}", EXECUTABLE.completions::<WorkerArguments>(shell));
             Ok(ExitCode::SUCCESS)
         }
-        None => join(arguments.join),
-    }
+        None if arguments.join.card_process => {
+            gpus::child::run(arguments.join.computing.preference.driving)
+                .map_err(WorkerExitError::Runtime)?;
+            Ok(ExitCode::SUCCESS)
+        }
+        None => return join(arguments.join),
+    };
+    gpus::process::wait_for_dropped();
+    ended
 }
 
 fn compute_alone(arguments: &WorkerComputeArguments) -> Result<ExitCode, WorkerExitError> {
     let Some(choice) = &arguments.gpu else { return Ok(alone::run(&arguments.alone, None)?) };
-    let adapters = gpus::choose(std::slice::from_ref(choice))?;
-    let adapter = adapters.first().ok_or(GpuError::NoAdapter(Vec::new()))?;
-    let pool = GpuPool::of_one(adapter, GpuOptions { is_preferred: true, ..GpuOptions::default() })?;
+    let listing = single_use::list(std::slice::from_ref(choice), arguments.driving)?;
+    let options =
+        GpuOptions { driving: arguments.driving, threads: arguments.alone.threads, ..GpuOptions::default() };
+    let adapter = listing.chosen_with_warnings()?.into_iter().next();
+    let pool = GpuPool::of_one(
+        adapter.ok_or_else(|| CardFailure::from(gpu::GpuError::NoAdapter(Vec::new())))?,
+        options,
+    )?;
     Ok(alone::run(&arguments.alone, Some(&pool))?)
 }
 
@@ -184,45 +205,41 @@ async fn run_copies(
     Ok(())
 }
 
-/// Returns the requested adapters. If none are requested, no driver is loaded.
-fn adapters(arguments: &WorkerJoinArguments) -> Result<Vec<GpuAdapter>, GpuError> {
-    let parse = |text: &String| text.parse().unwrap_or_else(|never| match never {});
-    let choices: Vec<GpuChoice> = arguments.computing.gpu.iter().map(parse).collect();
-    if choices.is_empty() { Ok(Vec::new()) } else { gpus::choose(&choices) }
+enum RequestedAdapters {
+    Listed(Vec<ListedAdapter>),
+    /// A driver has failed while it listed its adapters.
+    Unlisted(CardFailure),
 }
 
-/// The environment variables that [`reexec_without`] sets: the devices to skip, one per line, and the
-/// token, which may have come from standard input.
-const SKIPPED_GPUS_VARIABLE: &str = "QUORATE_INTERNAL_GPUS_GIVEN_UP";
-const TOKEN_VARIABLE: &str = "QUORATE_INTERNAL_TOKEN";
-
-/// Re-executes this process without `devices`. This is the only way to stop a driver's compiler and free its
-/// memory.
-fn reexec_without(devices: &str, token: Option<&str>) {
-    memory::reexec(
-        [(SKIPPED_GPUS_VARIABLE, devices)].into_iter().chain(token.map(|token| (TOKEN_VARIABLE, token))),
-    );
+/// Fails if a choice matches no adapter. Without choices, no driver is loaded.
+fn adapters(choices: &[GpuChoice], driving: GpuDrivingArgs) -> Result<RequestedAdapters, CardFailure> {
+    if choices.is_empty() {
+        return Ok(RequestedAdapters::Listed(Vec::new()));
+    }
+    match single_use::list(choices, driving) {
+        Ok(listing) => listing.chosen_with_warnings().map(RequestedAdapters::Listed),
+        Err(error) => Ok(RequestedAdapters::Unlisted(error)),
+    }
 }
 
 /// Opens the cards of a worker that has not yet joined.
 fn open_gpus(
-    adapters: &[GpuAdapter],
+    adapters: RequestedAdapters,
+    choices: Vec<GpuChoice>,
     options: GpuOptions,
-    token: Option<&str>,
 ) -> Result<Arc<GpuPool>, WorkerExitError> {
-    let given_up = std::env::var(SKIPPED_GPUS_VARIABLE).unwrap_or_default();
-    let given_up: Vec<&str> = given_up.lines().collect();
-    let gpus = GpuPool::new(options);
-    gpus.open(adapters, &given_up);
-    let slow = gpus.slow_compilers();
-    if slow.iter().any(|device| !given_up.contains(&device.as_str())) {
-        reexec_without(&slow.join("\n"), token);
+    let gpus = Arc::new(GpuPool::new(options));
+    match adapters {
+        RequestedAdapters::Listed(adapters) => gpus.open(adapters, Admission::AtOnce),
+        RequestedAdapters::Unlisted(error) => {
+            Arc::clone(&gpus).open_once_listed(&error, choices, AdapterListing::chosen_with_warnings);
+        }
     }
     let needs_gpu = matches!(options.drill, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
     if needs_gpu && gpus.in_service().is_empty() {
         return Err(WorkerExitError::DrillNeedsGpu);
     }
-    Ok(Arc::new(gpus))
+    Ok(gpus)
 }
 
 /// Such a drill shows nothing unless the card computes.
@@ -242,12 +259,11 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     if let Some(warning) = arguments.computing.misbehave.as_ref().and_then(Misbehaviour::retirement_warning) {
         tracing::warn!("{warning}");
     }
-    let adapters = adapters(&arguments)?;
-    let token = arguments
-        .join
-        .as_deref()
-        .map(|given| std::env::var(TOKEN_VARIABLE).or_else(|_| secret::read(given)))
-        .transpose()?;
+    let parse = |text: &String| text.parse().unwrap_or_else(|never| match never {});
+    let choices: Vec<GpuChoice> = arguments.computing.gpu.iter().map(parse).collect();
+    let driving = arguments.computing.preference.driving;
+    let adapters = adapters(&choices, driving)?;
+    let token = arguments.join.as_deref().map(secret::read).transpose()?;
     let state_dir = arguments.state_dir.unwrap_or_else(|| paths::state("worker"));
     let coordinator = match &token {
         Some(text) => {
@@ -263,6 +279,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     let prefers_cards = arguments.computing.preference.prefer_gpu
         || arguments.computing.gpu_always
         || fault.is_some_and(is_about_a_card);
+    let options = GpuOptions { driving, drill: fault, threads: arguments.computing.threads, reopens: true };
     if let Some(kind) = arguments.embedded {
         let workers = EmbeddedWorkers {
             coordinator,
@@ -272,12 +289,13 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
             cores: if arguments.embedded_turns { CoreSharing::InTurns } else { CoreSharing::Divided },
             sandboxes: None,
         };
-        // A driver may still be opening a card.
-        exit_without_drivers(start_runtime()?.block_on(shared_cards::run(&workers, kind, prefers_cards)));
+        let runtime = start_runtime()?;
+        let code = runtime.block_on(shared_cards::run(&workers, kind, prefers_cards, options));
+        // A card may still be opening.
+        runtime.shutdown_background();
+        return Ok(code.into());
     }
-    let options =
-        GpuOptions { drill: fault, is_preferred: prefers_cards, threads: arguments.computing.threads };
-    let gpus = open_gpus(&adapters, options, token.as_deref())?;
+    let gpus = open_gpus(adapters, choices, options)?;
     let sandboxes = arguments.computing.programs.then(Sandboxes::next_to_current_exe).transpose()?;
     let sandboxes = sandboxes.map(|sandboxes| {
         Arc::new(
@@ -293,7 +311,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         state_dir,
         threads,
         name: arguments.computing.name.unwrap_or_else(cli::host_name),
-        gpus: Arc::<GpuPool>::clone(&gpus),
+        gpus,
         placer: Arc::new(Placer::new(PlacerOptions { prefers_cards, ..PlacerOptions::default() })),
         sandboxes,
         shares_files: arguments.computing.programs
@@ -310,7 +328,6 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     };
     let runtime = start_runtime()?;
     let result = runtime.block_on(async {
-        gpus.keep_in_service();
         let stop = CancellationToken::new();
         task::spawn(stop_at_signal(config.drain.clone(), arguments.computing.drain_for, stop.clone()));
         let drain = config.drain.clone();

@@ -12,11 +12,9 @@ use std::{
 use cli::{
     exit::{INTERRUPTED, NEITHER},
     screening::{ERROR_EXIT_CODE, exit_code},
+    worker_args::GpuDrivingArgs,
 };
-use gpu::{
-    GpuAdapter, GpuChoice, GpuError,
-    screening::{CardScreeningOptions, CardTester},
-};
+use gpu::{GpuChoice, GpuError, screening::CardScreeningOptions};
 use job::{
     drill::MachineFault,
     screening::{MachineReport, ScreeningFindings, UntestedPart},
@@ -32,7 +30,10 @@ use wire::{
     unit::{Unit, UnitIdentity, UnitVerdict},
 };
 
-use crate::arguments::WorkerScreenArguments;
+use crate::{
+    arguments::WorkerScreenArguments,
+    gpus::{failure::CardFailure, listing::AdapterListing, single_use},
+};
 
 /// A screening of cores that is no longer than this is a health check.
 const HEALTH_CHECK: Duration = Duration::from_secs(2);
@@ -47,7 +48,7 @@ const ERASE_LINE: &str = "\r\x1b[K";
 #[derive(Debug, thiserror::Error)]
 enum WorkerScreenError {
     #[error("--gpu: {0}")]
-    Gpu(GpuError),
+    Gpu(CardFailure),
     #[error("--misbehave: a screening knows only the drills faulty-unit and gpu-bit-flip")]
     OtherDrill,
     #[error("--misbehave: this drill is about a GPU; add --gpu")]
@@ -162,44 +163,47 @@ fn choose_cards(
         return Ok(chosen);
     }
     let (sender, listed) = mpsc::sync_channel(1);
-    thread::Builder::new().spawn(move || {
-        let all = GpuAdapter::all();
-        let problems = GpuAdapter::problems(&all);
-        sender.send((all, problems))
-    })?;
-    let Ok((all, problems)) = listed.recv_timeout(wait) else {
-        chosen.add_unreachable(0, "the drivers did not list their adapters in time".to_owned());
-        return Ok(chosen);
-    };
-    let mut adapters = if all.is_empty() {
-        Vec::new()
-    } else {
-        GpuAdapter::choose_among(&all, choices).map_err(WorkerScreenError::Gpu)?
-    };
+    let wanted = choices.to_vec();
+    thread::Builder::new()
+        .spawn(move || drop(sender.send(single_use::list(&wanted, GpuDrivingArgs::default()))))?;
+    let listed =
+        listed.recv_timeout(wait).map_err(|_| "the drivers did not list their adapters in time".to_owned());
+    let AdapterListing { all, problems, chosen: matching } =
+        match listed.and_then(|listed| listed.map_err(|failure| failure.message)) {
+            Ok(listing) => listing,
+            Err(reason) => {
+                chosen.add_unreachable(0, reason);
+                return Ok(chosen);
+            }
+        };
+    let mut adapters = if all.is_empty() { Vec::new() } else { matching.map_err(WorkerScreenError::Gpu)? };
     adapters.truncate(CARDS_MAX - 1);
-    for other in all.iter().filter(|other| adapters.iter().all(|adapter| adapter.index() != other.index())) {
-        chosen.leave_out(&format!("{} ({})", other.unit(), other.name()), "--gpu chose others");
+    for other in all.iter().filter(|other| adapters.iter().all(|adapter| adapter.index != other.index)) {
+        chosen.leave_out(&format!("{} ({})", other.identity.unit, other.name), "--gpu chose others");
     }
     let driverless: Vec<_> = problems.iter().filter(|problem| problem.vendor.is_some()).collect();
     for card in &driverless {
-        chosen.leave_out("a card without a driver", &card.to_string());
+        chosen.leave_out("a card without a driver", &card.message);
     }
     // A software adapter does not stand in for a card whose driver is missing.
     let wants_cards = choices.contains(&GpuChoice::Best) || choices.contains(&GpuChoice::Slurm);
-    let wants_hardware = all.is_empty() || (wants_cards && !all.iter().any(GpuAdapter::is_hardware));
+    let wants_hardware = all.is_empty() || (wants_cards && !all.iter().any(|adapter| adapter.is_hardware));
     match driverless.first() {
-        Some(card) if wants_hardware => chosen.add_unreachable(all.len(), card.to_string()),
+        Some(card) if wants_hardware => chosen.add_unreachable(all.len(), card.message.clone()),
         None if all.is_empty() => {
             let unexplained = || GpuError::NoAdapter(Vec::new()).to_string();
-            chosen.add_unreachable(0, problems.first().map_or_else(unexplained, ToString::to_string));
+            chosen.add_unreachable(
+                0,
+                problems.first().map_or_else(unexplained, |problem| problem.message.clone()),
+            );
         }
         _ => {}
     }
     for adapter in adapters {
-        let options = options(adapter.unit());
+        let options = options(adapter.identity.unit);
         chosen.cards.push(CardUnderTest {
-            identity: adapter.unit_identity(),
-            open: Box::new(move || Ok(Box::new(CardTester::open(&adapter, options)?))),
+            identity: adapter.identity.clone(),
+            open: Box::new(move || single_use::open_tester(&adapter, GpuDrivingArgs::default(), options)),
         });
     }
     Ok(chosen)

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use cli::exit::{BROKEN, DONE};
-use gpu::{GpuAdapter, GpuChoice};
+use gpu::GpuChoice;
 use tokio_util::sync::CancellationToken;
 use transport::task;
 use worker::{
@@ -13,14 +13,24 @@ use worker::{
 
 use crate::{
     arguments::EmbeddedGpuKind,
-    gpus::{GpuOptions, GpuPool},
+    gpus::{
+        listing::AdapterListing,
+        pool::{Admission, GpuPool},
+        single_use,
+        slot::GpuOptions,
+    },
 };
 
 /// A job that the cores end within this time loads no driver.
 const OPEN_AFTER: Duration = Duration::from_secs(1);
 
 /// Runs the workers until standard input closes or a signal arrives. Returns the exit code.
-pub(crate) async fn run(workers: &EmbeddedWorkers, kind: EmbeddedGpuKind, prefers_cards: bool) -> u8 {
+pub(crate) async fn run(
+    workers: &EmbeddedWorkers,
+    kind: EmbeddedGpuKind,
+    prefers_cards: bool,
+    options: GpuOptions,
+) -> u8 {
     let stop = CancellationToken::new();
     let on_end = stop.clone();
     task::spawn(async move {
@@ -30,9 +40,9 @@ pub(crate) async fn run(workers: &EmbeddedWorkers, kind: EmbeddedGpuKind, prefer
         }
         on_end.cancel();
     });
-    let pool = Arc::new(GpuPool::new(GpuOptions { is_preferred: prefers_cards, ..GpuOptions::default() }));
+    let pool = Arc::new(GpuPool::new(options));
     let opens_late = kind == EmbeddedGpuKind::Hardware;
-    let opening = task::spawn(open_cards(Arc::clone(&pool), kind));
+    let opening = task::spawn(open_cards(Arc::clone(&pool), kind, options));
     if !opens_late && stop.run_until_cancelled(opening).await.is_none() {
         return DONE;
     }
@@ -41,20 +51,22 @@ pub(crate) async fn run(workers: &EmbeddedWorkers, kind: EmbeddedGpuKind, prefer
     if ended.iter().all(Result::is_ok) { DONE } else { BROKEN }
 }
 
-async fn open_cards(pool: Arc<GpuPool>, kind: EmbeddedGpuKind) {
+async fn open_cards(pool: Arc<GpuPool>, kind: EmbeddedGpuKind, options: GpuOptions) {
     if kind == EmbeddedGpuKind::Hardware {
         tokio::time::sleep(OPEN_AFTER).await;
     }
-    let open = move || {
-        let adapters = match kind {
-            EmbeddedGpuKind::Any => GpuAdapter::choose(&[GpuChoice::Best]).unwrap_or_default(),
-            EmbeddedGpuKind::Hardware => {
-                GpuAdapter::all().into_iter().filter(GpuAdapter::is_hardware).collect()
-            }
-        };
-        pool.open(&adapters, &[]);
-        pool.keep_in_service();
+    let choose = move |listing: AdapterListing| {
+        let mut adapters = listing.chosen.unwrap_or_default();
+        adapters.retain(|adapter| adapter.is_hardware || kind == EmbeddedGpuKind::Any);
+        adapters
     };
-    // After a driver's panic, the workers go on without cards.
+    let admission = if kind == EmbeddedGpuKind::Any { Admission::AtOnce } else { Admission::AtFirstUse };
+    let open = move || match single_use::list(&[GpuChoice::Best], options.driving) {
+        Ok(listing) => pool.open(choose(listing), admission),
+        Err(error) => {
+            pool.open_once_listed(&error, vec![GpuChoice::Best], move |listing| Ok(choose(listing)));
+        }
+    };
+    // After a panic, the workers go on without cards.
     let _ = task::spawn_blocking(open).await;
 }

@@ -1,105 +1,162 @@
-//! `worker gpus`: lists this machine's GPUs, each with its rate of digit extraction, and what hides others.
+//! `worker gpus`: lists this machine's GPUs, each with its families of kernels and its rate of digit extraction, and what
+//! hides others.
 
-use std::process::ExitCode;
+use std::{process::ExitCode, sync::Arc};
 
-use gpu::{GpuAdapter, GpuEngine, GpuError, Variant, diagnosis::GpuProblem};
+use gpu::{GpuChoice, KernelFamily, Variant};
 use serde_json::{Value, json};
+use tokio::sync::watch;
 
 use crate::{
     arguments::ListGpus,
-    bench::{
-        kernels::digit_extraction,
-        measure::{MeasureError, MeasuredEngine},
-        report::format_si,
+    bench::report::format_si,
+    gpus::{
+        failure::CardFailure,
+        listing::{AdapterListing, ListedAdapter, ListedProblem},
+        protocol::{CardReply, CardRequest},
+        single_use,
+        slot::{AdmittedKernels, GpuOptions, GpuSlot},
     },
-    gpus::CardLoan,
+    rates::{kernels::DIGIT_EXTRACTION, measure::MeasureError},
 };
 
 /// The digit position at which the rate is measured.
 const LISTED_AFTER: u64 = 100_000_000;
 
-/// An adapter that has passed its known-answer tests.
-struct ListedRate {
-    variant: Variant,
-    terms_per_s: f64,
+/// What the known-answer tests of one family have shown.
+struct FamilyFinding {
+    family: KernelFamily,
+    passed: Option<Variant>,
+    /// A failure without a variant has kept the tests from running.
+    failures: Vec<(Option<Variant>, CardFailure)>,
+    /// Only digit extraction has a rate.
+    terms_per_s: Option<f64>,
 }
 
 pub(crate) fn list_gpus(arguments: &ListGpus) -> Result<ExitCode, MeasureError> {
-    let adapters = GpuAdapter::all();
-    let problems = GpuAdapter::problems(&adapters);
+    let options = GpuOptions { driving: arguments.driving, ..GpuOptions::default() };
+    let AdapterListing { all, problems, chosen } = single_use::list(&[GpuChoice::Best], options.driving)?;
     let mut listed = Vec::new();
-    for adapter in &adapters {
-        let rate = rate_of(adapter);
+    for adapter in &all {
+        let slot = GpuSlot::new(adapter.clone(), options, watch::Sender::default());
+        let findings = KernelFamily::ALL.into_iter().map(|family| examine(&slot, family));
         if arguments.json {
-            listed.push(adapter_json(adapter, &rate));
+            listed.push(adapter_json(adapter, &findings.collect::<Vec<_>>()));
         } else {
-            print_adapter(adapter, &rate);
+            print_adapter(adapter);
+            findings.for_each(|finding| print_finding(&finding));
         }
     }
     if arguments.json {
         let problems: Vec<Value> = problems.iter().map(problem_json).collect();
         println!("{}", json!({ "after": LISTED_AFTER, "adapters": listed, "problems": problems }));
     }
-    if adapters.is_empty() {
-        return Err(GpuError::NoAdapter(problems).into());
-    }
+    // Without any adapter, this error names the problems.
+    chosen?;
     if !arguments.json {
         for problem in &problems {
-            println!("problem: {}", problem.finding());
-            println!("   remedy    {}", problem.remedy());
+            println!("problem: {}", problem.finding);
+            println!("   remedy    {}", problem.remedy);
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn rate_of(adapter: &GpuAdapter) -> Result<ListedRate, MeasureError> {
-    let loan = CardLoan::for_measuring(GpuEngine::open(adapter)?, adapter);
-    let terms_per_s = digit_extraction(MeasuredEngine::Gpu(&loan), LISTED_AFTER)?.items_per_s;
-    Ok(ListedRate { variant: loan.engine.variant(), terms_per_s })
+fn examine(slot: &Arc<GpuSlot>, family: KernelFamily) -> FamilyFinding {
+    let admitted = slot.admit(family);
+    let failures = slot.refusals(family).into_iter().map(|(variant, failure)| (Some(variant), failure));
+    let mut finding = FamilyFinding { family, passed: None, failures: failures.collect(), terms_per_s: None };
+    match admitted {
+        Ok(Some(kernels)) => {
+            match (family == KernelFamily::HexDigits).then(|| terms_per_s(&kernels)).transpose() {
+                Ok(rate) => {
+                    finding.passed = Some(kernels.variant);
+                    finding.terms_per_s = rate;
+                }
+                Err(failure) => finding.failures.push((Some(kernels.variant), failure)),
+            }
+        }
+        Ok(None) => {}
+        Err(failure) => finding.failures.push((None, failure)),
+    }
+    finding
 }
 
-fn print_adapter(adapter: &GpuAdapter, rate: &Result<ListedRate, MeasureError>) {
-    println!("{}  {} ({})", adapter.index(), adapter.name(), adapter.kind());
-    println!("   driver    {}", adapter.driver());
+fn terms_per_s(kernels: &AdmittedKernels) -> Result<f64, CardFailure> {
+    let channel = kernels.channel(KernelFamily::HexDigits);
+    let request = CardRequest::MeasureKernel {
+        variant: kernels.variant,
+        kernel: DIGIT_EXTRACTION,
+        after: LISTED_AFTER,
+    };
+    match channel.ask(&request)? {
+        CardReply::Rates(rates) if !rates.is_empty() => Ok(rates[0].items_per_s),
+        _ => Err(channel.unexpected()),
+    }
+}
+
+fn print_adapter(adapter: &ListedAdapter) {
+    println!("{}  {} ({})", adapter.index, adapter.name, adapter.kind);
+    println!("   driver    {}", adapter.driver);
     println!("   kernels   {}", variants(adapter).join(", "));
-    for (name, value) in adapter.limits() {
+    for (name, value) in &adapter.limits {
         println!("   {name} {value}");
     }
-    match rate {
-        Ok(ListedRate { variant, terms_per_s }) => println!(
-            "   digit_extraction {} terms/s (pi after {LISTED_AFTER} digits, {variant} kernels); known-answer tests passed",
-            format_si(*terms_per_s)
-        ),
-        Err(error) => println!("   out of service: {error}"),
+}
+
+fn print_finding(FamilyFinding { family, passed, failures, terms_per_s }: &FamilyFinding) {
+    match passed {
+        Some(variant) => println!("   {family:<21}known-answer tests passed, {variant} kernels"),
+        None => println!("   {family:<21}out of service"),
+    }
+    for (variant, failure) in failures {
+        match variant {
+            Some(variant) => println!("      the {variant} kernels failed: {failure}"),
+            None => println!("      not tested: {failure}"),
+        }
+    }
+    if let Some(rate) = terms_per_s {
+        println!("      digit_extraction {} terms/s (pi after {LISTED_AFTER} digits)", format_si(*rate));
     }
 }
 
-fn adapter_json(adapter: &GpuAdapter, rate: &Result<ListedRate, MeasureError>) -> Value {
+/// The first finding is that of digit extraction.
+fn adapter_json(adapter: &ListedAdapter, findings: &[FamilyFinding]) -> Value {
     let limits: serde_json::Map<String, Value> =
-        adapter.limits().into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
+        adapter.limits.iter().map(|(name, value)| (name.clone(), (*value).into())).collect();
+    let mut unused = findings.iter().filter(|finding| finding.passed.is_none());
     json!({
-        "index": adapter.index(),
-        "name": adapter.name(),
-        "device": adapter.device_name(),
-        "type": adapter.kind(),
-        "driver": adapter.driver(),
+        "index": adapter.index,
+        "name": adapter.name,
+        "device": adapter.device_name,
+        "type": adapter.kind,
+        "driver": adapter.driver,
         "variants": variants(adapter),
-        "chosen_variant": rate.as_ref().ok().map(|rate| rate.variant.to_string()),
+        "chosen_variant": findings[0].passed.map(|variant| variant.to_string()),
         "limits": limits,
-        "digit_extraction_terms_per_s": rate.as_ref().ok().map(|rate| rate.terms_per_s),
-        "error": rate.as_ref().err().map(ToString::to_string),
+        "digit_extraction_terms_per_s": findings[0].terms_per_s,
+        "families": findings.iter().map(finding_json).collect::<Vec<_>>(),
+        "error": unused.find_map(|finding| finding.failures.first()).map(|(_, failure)| &failure.message),
     })
 }
 
-fn problem_json(problem: &GpuProblem) -> Value {
+fn finding_json(finding: &FamilyFinding) -> Value {
+    let name = |variant: &Option<Variant>| variant.map(|variant| variant.to_string());
+    let failures = finding
+        .failures
+        .iter()
+        .map(|(variant, failure)| json!({ "variant": name(variant), "error": failure.message }));
     json!({
-        "code": problem.code(),
-        "vendor": problem.vendor.map(|vendor| vendor.to_string()),
-        "finding": problem.finding(),
-        "remedy": problem.remedy(),
+        "name": finding.family.to_string(),
+        "variant": name(&finding.passed),
+        "failures": failures.collect::<Vec<_>>(),
     })
 }
 
-fn variants(adapter: &GpuAdapter) -> Vec<String> {
-    adapter.variants().iter().map(ToString::to_string).collect()
+fn problem_json(problem: &ListedProblem) -> Value {
+    json!({ "code": problem.code, "vendor": problem.vendor, "finding": problem.finding, "remedy": problem.remedy })
+}
+
+fn variants(adapter: &ListedAdapter) -> Vec<String> {
+    adapter.variants.iter().map(ToString::to_string).collect()
 }

@@ -1,5 +1,5 @@
 //! Runs audits: fetches another worker's outcome and witness, then draws a random challenge and tests the
-//! outcome with it. If the lease is for a GPU, a card sums the series, provided that it is required or computes decimals
+//! outcome with it. If the lease is for a GPU, a card sums the series, provided that it is required or sums a sample
 //! faster than the cores. The ballot says `gpu` if a card has summed any.
 
 use std::{ops::Range, time::Instant};
@@ -31,6 +31,7 @@ use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, obtain_
 use crate::{
     load::cards::{CardMeter, WorkRoute},
     machine::gpus::{GpuNeed, Gpus},
+    placement::is_card_faster,
 };
 
 /// An audit counts its work in terms of a series. Reducing this many bytes takes about as many products as a term.
@@ -86,14 +87,14 @@ impl Executor {
         })?;
         self.attach_programs(task, work);
         let card = work.gpu_need.and_then(|need| {
-            let suitable =
-                self.usable_cards().filter(|card| need == GpuNeed::Required || card.decimals_gain > 1.0);
+            let suitable = self.usable_cards().filter(|card| need == GpuNeed::Required || card.is_hardware);
             self.placer.card_for_audit(work.replica, suitable)
         });
         let sums = AuditSummer {
             gpus: &*self.gpus,
             meter: &self.placer.meter,
             card: card.as_ref().map(|card| card.unit),
+            needs_card: work.gpu_need == Some(GpuNeed::Required),
         };
         let _routed = self.placer.meter.enter(WorkRoute::Audit);
         let witness: Option<&[u8]> = witness.as_deref();
@@ -145,6 +146,7 @@ struct AuditSummer<'g> {
     gpus: &'g dyn Gpus,
     meter: &'g CardMeter,
     card: Option<Unit>,
+    needs_card: bool,
 }
 
 impl SeriesSums for AuditSummer<'_> {
@@ -156,7 +158,16 @@ impl SeriesSums for AuditSummer<'_> {
         control: &Control,
     ) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
         let terms = range.end.saturating_sub(range.start).max(1);
-        if let Some(card) = self.card {
+        let is_faster = |card: &Unit| {
+            // Samples do not count as progress.
+            let sampling = Control::default();
+            let on_cores = |terms| CpuSeriesSums.series_residues(series, terms, moduli, &sampling).is_ok();
+            let on_card = |terms| {
+                matches!(self.gpus.series_residues(*card, series, terms, moduli, &sampling), Ok(Some(_)))
+            };
+            is_card_faster(range.clone(), timed(on_cores), timed(on_card))
+        };
+        if let Some(card) = self.card.filter(|card| self.needs_card || is_faster(card)) {
             let _routed = self.meter.enter(WorkRoute::Card(card));
             if let Some(residues) = self.gpus.series_residues(card, series, range.clone(), moduli, control)? {
                 control.count_work(Engine::Gpu, terms);
@@ -165,5 +176,13 @@ impl SeriesSums for AuditSummer<'_> {
         }
         control.count_work(Engine::Cpu, terms);
         CpuSeriesSums.series_residues(series, range, moduli, control)
+    }
+}
+
+/// Turns a sum into its seconds, which are `None` if it fails.
+fn timed(sum: impl Fn(Range<u64>) -> bool) -> impl Fn(Range<u64>) -> Option<f64> {
+    move |terms| {
+        let start = Instant::now();
+        sum(terms).then(|| start.elapsed().as_secs_f64())
     }
 }

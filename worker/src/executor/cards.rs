@@ -31,7 +31,8 @@ impl Executor {
         need: GpuNeed,
         pieces: Option<Arc<dyn PieceSource>>,
     ) -> Result<Computed, NotComputed> {
-        let request = LaneRequest::new(&task, work.replica, self.worker, need, self.units.avoided());
+        let request =
+            LaneRequest::new(&task, work.formula, work.replica, self.worker, need, self.units.avoided());
         let ticket = self.placer.enter(request, &self.gpus);
         let mut declined = None;
         loop {
@@ -49,7 +50,7 @@ impl Executor {
             let unit = Some(if let ComputeLane::Card(card) = lane { card } else { Unit::Cpu });
             work.control.set_whereabouts(Whereabouts { unit, phase: None });
             while ticket.lane() == Some(lane) && work.control.check().is_ok() {
-                ticket.measure_cards(&task);
+                ticket.measure_cards(&task, work.formula, self.threads);
                 tokio::select! {
                     result = &mut ended => {
                         if let Some(computed) = result.map_err(|_| panicked())?? {
@@ -95,18 +96,16 @@ impl Executor {
         let memory = self.reserve_for(&task, &work).await?;
         let Some(card) = self.usable_cards().find(|card| card.unit == unit) else { return Ok(None) };
         let executor = self.clone();
-        if task.execution().is_long_arithmetic {
-            let weight = task.weight();
-            let control = work.control.clone();
-            let compute = move || executor.compute_long_arithmetic(card, &task, &work);
-            let computed = self.in_slot(weight, memory, control, compute).await?;
-            // The computation goes on after its card has failed, but no ballot may name such a card.
-            let is_valid =
-                computed.engine.engine == Engine::Cpu || self.usable_cards().any(|card| card.unit == unit);
-            return Ok(is_valid.then_some(computed));
-        }
         // Waiting for a GPU must not occupy a compute thread.
-        let computed = task::spawn_blocking(move || executor.compute_with_kernel(card, &task, &work)).await;
+        let computed = task::spawn_blocking(move || {
+            let _memory = memory;
+            if task.execution().is_long_arithmetic {
+                executor.compute_long_arithmetic(card, &task, &work)
+            } else {
+                executor.compute_with_kernel(card, &task, &work)
+            }
+        })
+        .await;
         self.delay().await;
         computed.map_err(|_| panicked())?
     }
@@ -127,28 +126,27 @@ impl Executor {
             .map(Some)
     }
 
-    fn compute_long_arithmetic(
-        &self,
-        card: ServingCard,
-        task: &Task,
-        work: &ReplicaWork,
-    ) -> Result<Computed, NotComputed> {
+    fn compute_long_arithmetic(&self, card: ServingCard, task: &Task, work: &ReplicaWork) -> AttemptResult {
         let ReplicaWork { replica, formula, ref control, .. } = *work;
+        let Some(long_card) = self.gpus.long_card(card.unit) else { return Ok(None) };
+        let Ok(host) = self.pools.beside_card() else { return Ok(None) };
         control.check().map_err(|_| NotComputed::Cancelled)?;
         let checkpoints = self.checkpoints.attach(control, &replica.task, formula);
-        if let Some(long_card) = self.gpus.long_card(card.unit) {
-            attach_card(control, long_card);
-        }
+        attach_card(control, long_card);
         let _routed = self.placer.meter.enter(WorkRoute::Card(card.unit));
         let start = Instant::now();
-        let mut traced = self.compute_on_cpu(task, work, StayCheck::ForTask)?;
+        let mut traced = host.install(|| self.compute_on_cpu(task, work, StayCheck::ForTask))?;
         // Any unit may have written the checkpoints.
         traced.origin.unit.take_if(|_| checkpoints.is_resuming);
         if card_percent(control).is_some() {
+            // The computation goes on after its card has failed, but no ballot may name such a card.
+            if self.usable_cards().all(|usable| usable.unit != card.unit) {
+                return Ok(None);
+            }
             // The CPU checks the card's results, so a wrong outcome does not point to the card.
             traced.origin = self.origin_on(card, control);
         }
-        self.store_traced(task, work, traced, start.elapsed())
+        host.install(|| self.store_traced(task, work, traced, start.elapsed())).map(Some)
     }
 
     /// Returns the cards that are in service and outside quarantine.

@@ -57,6 +57,12 @@ impl ComputePools {
         Arc::clone(&self.lock())
     }
 
+    /// Starts a pool for the host's part of decimals on a card. In the common pool, that part would wait for the tasks of
+    /// the cores, and they would wait for the card.
+    pub(super) fn beside_card(&self) -> Result<Arc<ThreadPool>, ThreadPoolBuildError> {
+        Ok(ComputePool::new(self.threads, &self.confinement)?.threads)
+    }
+
     /// Replaces a blocked pool with a new one, unless it has been replaced already.
     pub(super) fn retire(&self, pool: &Arc<ComputePool>) {
         let mut current = self.lock();

@@ -19,6 +19,7 @@ use tracing::{info, warn};
 use wire::{identity::NodeId, unit::Unit};
 
 use crate::{
+    card_processes,
     config::WorkerConfig,
     machine::{confinement::Confinement, core_stay::CoreStay},
     programs::Sandboxes,
@@ -99,7 +100,9 @@ impl WorkerUnits {
     }
 
     fn confinements(&self) -> impl Iterator<Item = &Confinement> {
-        std::iter::once(&*self.threads).chain(self.sandboxes.as_deref().map(Sandboxes::confinement))
+        [&*self.threads, &**card_processes::CONFINEMENT]
+            .into_iter()
+            .chain(self.sandboxes.as_deref().map(Sandboxes::confinement))
     }
 
     /// Begins a stay for several short tasks, because checking each would slow them. A drill needs each task's core at

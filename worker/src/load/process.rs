@@ -1,4 +1,4 @@
-//! Measures the processor time and the memory of this process and its sandboxes. Workers that share a process report
+//! Measures the processor time and the memory of this process and its children. Workers that share a process report
 //! equal parts of both, so that their figures add up.
 
 use std::{
@@ -26,7 +26,7 @@ static USAGE: LazyLock<Mutex<ProcessUsage>> = LazyLock::new(Mutex::default);
 #[derive(Debug, Default)]
 struct ProcessUsage {
     workers: u32,
-    sandboxes: BTreeSet<u32>,
+    children: BTreeSet<u32>,
     window: BusyWindow,
     read_at: Option<Instant>,
     /// The processor time for each second.
@@ -46,16 +46,16 @@ impl ProcessUsage {
         }
         self.read_at = Some(now);
         self.busy_us = self.processor_time().and_then(|time| self.window.read(time, now));
-        // A sandbox that has just exited has no memory.
-        let of_sandboxes: u64 = self.sandboxes.iter().filter_map(|id| resident_bytes(&id.to_string())).sum();
-        self.resident_bytes = resident_bytes("self").map(|own| own + of_sandboxes);
+        // A child that has just exited has no memory.
+        let of_children: u64 = self.children.iter().filter_map(|id| resident_bytes(&id.to_string())).sum();
+        self.resident_bytes = resident_bytes("self").map(|own| own + of_children);
     }
 
-    /// Returns `None` if there are sandboxes and the system has no `/proc`.
+    /// Returns `None` if there are children and the system has no `/proc`.
     fn processor_time(&self) -> Option<Duration> {
         let own = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok()?;
         let reaped = time_in_stat("self", REAPED_TIME_FIELD).unwrap_or_default();
-        let running = self.sandboxes.iter().map(|id| time_in_stat(&id.to_string(), OWN_TIME_FIELD));
+        let running = self.children.iter().map(|id| time_in_stat(&id.to_string(), OWN_TIME_FIELD));
         Some(own + reaped + running.sum::<Option<Duration>>()?)
     }
 }
@@ -72,20 +72,20 @@ fn resident_bytes(process: &str) -> Option<u64> {
     kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, "VmRSS:")
 }
 
-/// Has a sandbox's process counted. It must be dropped before the process is reaped, because the id may be reused.
+/// Has a child process counted. It must be dropped before the process is reaped, because the id may be reused.
 #[derive(Debug)]
-pub(crate) struct CountedSandbox(u32);
+pub(crate) struct CountedChild(u32);
 
-impl CountedSandbox {
+impl CountedChild {
     pub(crate) fn new(id: u32) -> Self {
-        usage().sandboxes.insert(id);
+        usage().children.insert(id);
         Self(id)
     }
 }
 
-impl Drop for CountedSandbox {
+impl Drop for CountedChild {
     fn drop(&mut self) {
-        usage().sandboxes.remove(&self.0);
+        usage().children.remove(&self.0);
     }
 }
 

@@ -49,7 +49,7 @@ impl Drop for ConfinedProcess {
 }
 
 impl Confinement {
-    /// Returns a confinement of all threads of this process, also those of drivers.
+    /// Returns a confinement of all threads of this process.
     pub(crate) fn of_this_process() -> Self {
         let members = BTreeSet::from([Confined::Process(std::process::id())]);
         Self(Mutex::new(ConfinementState { members, ..ConfinementState::default() }))

@@ -18,13 +18,13 @@ use wire::{
 };
 
 /// A card that has passed its self-tests, and has not failed since.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServingCard {
     pub unit: Unit,
     /// The model and its driver.
     pub device: String,
-    /// How many times as fast as all cores it computes decimals. 0 if it should get them only on demand.
-    pub decimals_gain: f64,
+    /// A software adapter computes on the cores, so it gets decimals and audits only on demand.
+    pub is_hardware: bool,
 }
 
 /// Whether a task's result must be a GPU's.
@@ -57,6 +57,9 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     /// # Errors
     /// [`UnitTrouble`] if the card cannot be opened.
     fn open_for_screening(&self, card: Unit) -> Result<Box<dyn UnitTester>, UnitTrouble>;
+
+    /// Compiles and tests the kernels for tasks of this kind, which the first of them would otherwise wait for.
+    fn prepare(&self, _card: Unit, _task: &Task) {}
 
     /// Computes a task.
     ///

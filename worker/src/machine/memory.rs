@@ -240,7 +240,8 @@ pub fn reexec_if_memory_limited() {
 }
 
 /// Re-executes this process with additional environment variables. Returns only on failure.
-pub fn reexec<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
+#[cfg(target_os = "linux")]
+fn reexec<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
     use std::os::unix::process::CommandExt;
 
     let Ok(executable) = std::env::current_exe() else { return };

@@ -147,7 +147,7 @@ impl LaneBoard {
         let (Some(replica), ComputeLane::Card(card)) = (replica, lane) else { return };
         replica.request.avoided.insert(card);
         replica.leave_lane();
-        if replica.request.work == CardTaskClass::Kernel {
+        if replica.request.work != CardTaskClass::Light {
             self.rates.set((Arc::clone(&replica.request.routine), lane), f64::INFINITY, self.now);
         }
     }
@@ -156,11 +156,12 @@ impl LaneBoard {
     pub(super) fn begin_probe(&mut self, number: u64) -> Option<ProbeOrder> {
         let request = &self.replicas.get(&number)?.request;
         let key = |lane| (Arc::clone(&request.routine), lane);
-        if request.work != CardTaskClass::Kernel || self.rates.used_s(&key(ComputeLane::Cores)) < TELLING_S {
+        if request.work == CardTaskClass::Light || self.rates.used_s(&key(ComputeLane::Cores)) < TELLING_S {
             return None;
         }
         let cores_s = self.rates.step_s(&key(ComputeLane::Cores))? * request.steps;
-        let card = self.cards.iter().map(|card| card.unit).find(|unit| {
+        let suitable = self.cards.iter().filter(|card| request.work.may_gain_from(card));
+        let card = suitable.map(|card| card.unit).find(|unit| {
             !request.avoided.contains(unit)
                 && !self.probed.contains(unit)
                 && !self.rates.is_fresh(&key(ComputeLane::Card(*unit)), self.now)

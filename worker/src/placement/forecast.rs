@@ -17,6 +17,8 @@ use crate::machine::gpus::{GpuNeed, ServingCard};
 const ASSUMED_S: f64 = 1.0;
 /// A task gives up its progress only if its lane would take this many times as long as another.
 const MOVE_GAIN_MIN: f64 = 1.5;
+/// The same for a task that shares the cores, because the tasks that stay there gain too.
+const SHARED_MOVE_GAIN_MIN: f64 = 1.1;
 /// A task stays on a card at least this long, because it may be waiting for its shader.
 const COMPILATION_S: f64 = 2.0;
 
@@ -36,25 +38,17 @@ impl LaneFacts<'_> {
 
     /// Returns the time that the task takes if it has the cores to itself.
     fn cores_s(&self, request: &LaneRequest) -> f64 {
-        let mut gaining = self
-            .cards
-            .iter()
-            .filter(|card| request.work == CardTaskClass::Decimals && card.decimals_gain > 0.0);
-        let by_gain = |card: &ServingCard| {
-            Some(self.measured_s(request, ComputeLane::Card(card.unit))? * card.decimals_gain)
-        };
-        self.measured_s(request, ComputeLane::Cores)
-            .or_else(|| gaining.find_map(by_gain))
-            .unwrap_or(ASSUMED_S)
+        self.measured_s(request, ComputeLane::Cores).unwrap_or(ASSUMED_S)
     }
 
     /// Returns the same for a card. `None` until the card is measured.
     fn card_s(&self, request: &LaneRequest, unit: Unit) -> Option<f64> {
-        if request.work != CardTaskClass::Decimals {
-            return self.measured_s(request, ComputeLane::Card(unit));
-        }
         let card = self.cards.iter().find(|card| card.unit == unit)?;
-        Some(self.cores_s(request) / card.decimals_gain)
+        if request.work.may_gain_from(card) {
+            self.measured_s(request, ComputeLane::Card(unit))
+        } else {
+            Some(f64::INFINITY)
+        }
     }
 
     /// Returns a finite time for a task that runs in `lane` in any case.
@@ -123,8 +117,10 @@ impl<'b> LaneForecast<'b> {
     /// Takes a replica out of `lane` if another ends it much sooner from its beginning. Returns whether it did.
     pub(super) fn reconsider(&mut self, replica: &mut PlacedReplica, lane: ComputeLane) -> bool {
         let staying_s = self.backlog_s(lane);
-        let is_sooner = |end_s: f64| replica.may_move() && end_s * MOVE_GAIN_MIN < staying_s;
         let left_s = staying_s - self.remaining_s(replica, lane);
+        let shares_cores = lane == ComputeLane::Cores && 3.0 * left_s > staying_s;
+        let gain_min = if shares_cores { SHARED_MOVE_GAIN_MIN } else { MOVE_GAIN_MIN };
+        let is_sooner = |end_s: f64| replica.may_move() && end_s * gain_min < staying_s;
         if lane == ComputeLane::Cores {
             let is_taken = |offer: &CardOffer| offer.is_binding || is_sooner(offer.end_s);
             let Some(offer) = self.best_card(&replica.request).filter(is_taken) else { return false };

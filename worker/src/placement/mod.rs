@@ -5,8 +5,11 @@
 //! is much faster. A short job thus waits for no shader. Samples mislead if the first points of a task are cheap, so a task
 //! also returns from a card that proves slow.
 //!
+//! For decimals, a routine is a value and a formula at about one size, since the gain of a card grows with the size.
+//!
 //! The workers of an embedded cluster share one [`Placer`], which gives the replicas of a task different cards.
 
+mod audits;
 mod board;
 mod forecast;
 mod probe;
@@ -16,6 +19,7 @@ mod request;
 mod tests;
 
 use std::{
+    num::NonZeroUsize,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -27,11 +31,15 @@ use transport::task;
 use wire::{
     ballot::ReplicaId,
     domain::Engine,
+    formula::Formula,
     message::{EngineIntroduction, Lease},
 };
 
-use self::board::LaneBoard;
-pub(crate) use self::request::{ComputeLane, LaneRequest};
+pub(crate) use self::{
+    audits::is_card_faster,
+    request::{ComputeLane, LaneRequest},
+};
+use self::{board::LaneBoard, probe::Probe};
 use crate::{
     load::cards::CardMeter,
     machine::gpus::{GpuNeed, Gpus, ServingCard},
@@ -146,13 +154,15 @@ impl LaneTicket {
     }
 
     /// Begins to measure the cards whose rate for `task` is wanted.
-    pub(crate) fn measure_cards(&self, task: &Arc<Task>) {
+    pub(crate) fn measure_cards(&self, task: &Arc<Task>, formula: Formula, threads: NonZeroUsize) {
         for order in std::iter::from_fn(|| self.placer.board().begin_probe(self.number)) {
             let placer = Arc::clone(&self.placer);
             let gpus = Arc::clone(&self.gpus);
             let task = Arc::clone(task);
             task::spawn(async move {
-                let card_s = probe::task_s(Arc::clone(&gpus), order.card, &task, order.cores_s).await;
+                let probe =
+                    Probe { gpus: Arc::clone(&gpus), card: order.card, cores_s: order.cores_s, threads };
+                let card_s = probe.task_s(task, formula).await;
                 debug!(card = %order.card, card_s, cores_s = order.cores_s, "measured the time of a task");
                 placer.change(&*gpus, |board| board.end_probe(order, card_s));
             });

@@ -1,16 +1,18 @@
 //! Measures a card with growing samples of a task. No lease waits for the samples, and their outcomes are dropped.
 
 use std::{
+    num::NonZeroUsize,
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use arithmetic::control::Control;
+use compute::engine::run_on_cpu;
 use job::task::{Task, TaskSample};
 use transport::task;
 use wire::{formula::Formula, unit::Unit};
 
-use crate::machine::gpus::Gpus;
+use crate::machine::gpus::{Gpus, attach_card};
 
 /// A sample must keep the card busy this long, or the delay of its dispatches would hide its rate.
 const CARD_SAMPLE_S_MIN: f64 = 0.1;
@@ -18,35 +20,96 @@ const CARD_SAMPLE_S_MIN: f64 = 0.1;
 const CORES_SAMPLE_S_MIN: f64 = 0.000_2;
 /// Even the smallest sample of a scan may take hours, because a position can hold a whole range.
 const PROBE_TIMEOUT: Duration = Duration::from_mins(1);
+/// Decimals take dozens of round trips, so their samples begin and end at greater lengths.
+const DECIMALS_CORES_S_MIN: f64 = 0.01;
+const DECIMALS_CARD_S_MIN: f64 = 0.2;
+/// Short samples of decimals understate a card. Once it is this many times as fast as the cores, a task tells the rest.
+const DECISIVE_GAIN: f64 = 4.0;
 
-/// Returns the card's time for a task that takes the cores `cores_s`, or `None` if the card does not compute it.
-pub(super) async fn task_s(gpus: Arc<dyn Gpus>, card: Unit, whole: &Task, cores_s: f64) -> Option<f64> {
-    let mut samples = whole.samples(Formula::Direct);
-    samples.retain(|sample| cores_s / sample.time_factor >= CORES_SAMPLE_S_MIN);
-    if samples.is_empty() {
-        samples.push(TaskSample { task: whole.clone(), formula: Formula::Direct, time_factor: 1.0 });
-    }
-    let control = Control::default();
-    let running = control.clone();
-    let measuring = task::spawn_blocking(move || extrapolate(&*gpus, card, &samples, &running));
-    let measured = tokio::time::timeout(PROBE_TIMEOUT, measuring).await;
-    control.cancel();
-    measured.ok()?.ok()?
+pub(super) struct Probe {
+    pub(super) gpus: Arc<dyn Gpus>,
+    pub(super) card: Unit,
+    /// The time that the cores take for the whole task.
+    pub(super) cores_s: f64,
+    /// The threads for the host's part of decimals.
+    pub(super) threads: NonZeroUsize,
 }
 
-fn extrapolate(gpus: &dyn Gpus, card: Unit, samples: &[TaskSample], control: &Control) -> Option<f64> {
-    let mut task_s = None;
-    for sample in samples {
-        // The first run compiles the shader, and finds the size of a dispatch.
-        gpus.run(card, &sample.task, control).ok()?;
-        let start = Instant::now();
-        let outcome = gpus.run(card, &sample.task, control).ok()?;
-        let elapsed_s = start.elapsed().as_secs_f64();
-        // A card that declines a short sample may take a longer one, since the first points are often unusual.
-        task_s = outcome.map(|_| elapsed_s * sample.time_factor);
-        if elapsed_s >= CARD_SAMPLE_S_MIN {
-            break;
+impl Probe {
+    /// Returns the card's time for the task, or `None` if the card does not compute it.
+    pub(super) async fn task_s(self, whole: Arc<Task>, formula: Formula) -> Option<f64> {
+        let deadline = Instant::now() + PROBE_TIMEOUT;
+        if whole.execution().is_long_arithmetic {
+            return self.decimals_s(&whole, formula, deadline).await;
         }
+        let mut task_s = None;
+        for sample in self.samples(&whole, formula, CORES_SAMPLE_S_MIN) {
+            let gpus = Arc::clone(&self.gpus);
+            let run = move |control: &Control| {
+                // The first run compiles the shader, and finds the size of a dispatch.
+                gpus.run(self.card, &sample.task, control).ok()?;
+                let start = Instant::now();
+                let outcome = gpus.run(self.card, &sample.task, control).ok()?;
+                Some((outcome, start.elapsed().as_secs_f64()))
+            };
+            let (outcome, elapsed_s) = until(deadline, run).await?;
+            // A card that declines a short sample may take a longer one, since the first points are often unusual.
+            task_s = outcome.map(|_| elapsed_s * sample.time_factor);
+            if elapsed_s >= CARD_SAMPLE_S_MIN {
+                break;
+            }
+        }
+        task_s
     }
-    task_s
+
+    /// Delays and other load can only slow a sample down, so the best one counts.
+    async fn decimals_s(&self, whole: &Task, formula: Formula, deadline: Instant) -> Option<f64> {
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(self.threads.get());
+        let host = Arc::new(pool.thread_name(|_| "probe".to_owned()).build().ok()?);
+        let mut best_s = None;
+        for (earlier, sample) in self.samples(whole, formula, DECIMALS_CORES_S_MIN).into_iter().enumerate() {
+            let gpus = Arc::clone(&self.gpus);
+            let host = Arc::clone(&host);
+            let card = self.card;
+            let run = move |control: &Control| {
+                attach_card(control, gpus.long_card(card)?);
+                let start = Instant::now();
+                host.install(|| run_on_cpu(&sample.task, sample.formula, control)).ok()?;
+                // The task keeps the cores busy now, which it will not do on the card.
+                let elapsed = start.elapsed().saturating_sub(control.card()?.workspace.transit_time());
+                Some((control.card_share_permille(), elapsed.as_secs_f64()))
+            };
+            let Some((share, elapsed_s)) = until(deadline, run).await else { break };
+            let task_s = share.map(|_| elapsed_s * sample.time_factor);
+            best_s = task_s.into_iter().chain(best_s).reduce(f64::min);
+            // The first sample also finds the size of a dispatch.
+            let is_long = earlier > 0 && elapsed_s >= DECIMALS_CARD_S_MIN;
+            if is_long || best_s.is_some_and(|best_s| best_s * DECISIVE_GAIN < self.cores_s) {
+                break;
+            }
+        }
+        best_s
+    }
+
+    /// Returns the samples that take the cores at least `cores_s_min`, or else the whole task.
+    fn samples(&self, whole: &Task, formula: Formula, cores_s_min: f64) -> Vec<TaskSample> {
+        let mut samples = whole.samples(formula);
+        samples.retain(|sample| self.cores_s / sample.time_factor >= cores_s_min);
+        if samples.is_empty() {
+            samples.push(TaskSample { task: whole.clone(), formula, time_factor: 1.0 });
+        }
+        samples
+    }
+}
+
+/// Runs blocking work, and cancels it at `deadline`.
+async fn until<T: Send + 'static>(
+    deadline: Instant,
+    work: impl FnOnce(&Control) -> Option<T> + Send + 'static,
+) -> Option<T> {
+    let control = Control::default();
+    let running = control.clone();
+    let ended = tokio::time::timeout_at(deadline.into(), task::spawn_blocking(move || work(&running))).await;
+    control.cancel();
+    ended.ok()?.ok()?
 }

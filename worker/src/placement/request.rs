@@ -3,9 +3,9 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use job::task::{Task, TaskExtent, Weight};
-use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId, unit::Unit};
+use wire::{ballot::ReplicaId, formula::Formula, identity::NodeId, ids::JobId, unit::Unit};
 
-use crate::machine::gpus::GpuNeed;
+use crate::machine::gpus::{GpuNeed, ServingCard};
 
 /// One card, or all cores together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,6 +23,11 @@ pub(super) enum CardTaskClass {
 }
 
 impl CardTaskClass {
+    /// Returns whether such a task may end sooner on `card`.
+    pub(super) fn may_gain_from(self, card: &ServingCard) -> bool {
+        self != Self::Decimals || card.is_hardware
+    }
+
     /// Returns how many such tasks a card takes at once.
     pub(super) fn at_once(self) -> usize {
         match self {
@@ -53,13 +58,16 @@ impl LaneRequest {
     #[expect(clippy::cast_precision_loss, reason = "an estimate")]
     pub(crate) fn new(
         task: &Task,
+        formula: Formula,
         replica: ReplicaId,
         worker: NodeId,
         need: GpuNeed,
         avoided: BTreeSet<Unit>,
     ) -> Self {
-        let extent =
-            task.extent().unwrap_or_else(|| TaskExtent { routine: replica.task.to_string(), steps: 1 });
+        let extent = task
+            .extent()
+            .or_else(|| extent_of_samples(task, formula))
+            .unwrap_or_else(|| TaskExtent { routine: replica.task.to_string(), steps: 1 });
         let work = match task.weight() {
             _ if task.execution().is_long_arithmetic => CardTaskClass::Decimals,
             Weight::Heavy => CardTaskClass::Kernel,
@@ -75,6 +83,16 @@ impl LaneRequest {
             avoided,
         }
     }
+}
+
+/// Tasks of one kind share a routine if they have the same first sample, and their work is within a factor of two.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "an estimate")]
+fn extent_of_samples(task: &Task, formula: Formula) -> Option<TaskExtent> {
+    let first = task.samples(formula).into_iter().next()?;
+    let steps = (first.time_factor as u128).max(1);
+    let kind = std::mem::discriminant(task);
+    let routine = format!("{kind:?}: 2^{} times {} by {formula}", steps.ilog2(), first.task.id());
+    Some(TaskExtent { routine, steps })
 }
 
 #[derive(Debug)]

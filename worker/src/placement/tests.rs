@@ -9,19 +9,22 @@ use wire::{identity::SecretKey, ids::JobId, unit::Unit};
 
 use super::{
     board::LaneBoard,
+    is_card_faster,
     request::{CardTaskClass, ComputeLane, LaneRequest},
 };
 use crate::machine::gpus::{GpuNeed, ServingCard};
 
-const TICK_S: f64 = 0.05;
 const CORES: ComputeLane = ComputeLane::Cores;
 const FIRST: ComputeLane = ComputeLane::Card(Unit::Gpu(0));
 const SECOND: ComputeLane = ComputeLane::Card(Unit::Gpu(1));
 
 #[derive(Clone, Copy)]
-struct ModelJob {
+struct ModelJob<'g> {
     /// Each card's speed, as a multiple of the cores'.
-    gains: &'static [f64],
+    gains: &'g [f64],
+    is_hardware: bool,
+    /// The cores end several tasks together this many times as fast as one after the other.
+    sharing_gain: f64,
     opened_after_s: f64,
     /// Samples make a card seem this many times as fast as it is.
     sample_bias: f64,
@@ -30,23 +33,27 @@ struct ModelJob {
     tasks: u64,
     /// The cores' time for a task.
     task_s: f64,
+    tick_s: f64,
     work: CardTaskClass,
     need: GpuNeed,
     prefers_cards: bool,
 }
 
-const RANGE: ModelJob = ModelJob {
+const RANGE: ModelJob<'_> = ModelJob {
     gains: &[],
+    is_hardware: true,
+    sharing_gain: 1.0,
     opened_after_s: 0.0,
     sample_bias: 1.0,
     workers: 1,
     tasks: 40,
     task_s: 2.0,
+    tick_s: 0.05,
     work: CardTaskClass::Kernel,
     need: GpuNeed::Optional,
     prefers_cards: false,
 };
-const DECIMALS: ModelJob =
+const DECIMALS: ModelJob<'_> =
     ModelJob { workers: 3, tasks: 1, task_s: 20.0, work: CardTaskClass::Decimals, ..RANGE };
 
 struct ModelReplica {
@@ -71,14 +78,14 @@ impl ModelResult {
     }
 }
 
-impl ModelJob {
+impl ModelJob<'_> {
     fn cards(&self) -> Vec<ServingCard> {
         let numbered = (0..).zip(self.gains);
         numbered
-            .map(|(number, gain)| ServingCard {
+            .map(|(number, _)| ServingCard {
                 unit: Unit::Gpu(number),
                 device: String::new(),
-                decimals_gain: *gain,
+                is_hardware: self.is_hardware,
             })
             .collect()
     }
@@ -109,7 +116,7 @@ impl ModelJob {
         let mut leased: Vec<ModelReplica> = Vec::new();
         loop {
             let cards = if result.virtual_s < self.opened_after_s { Vec::new() } else { self.cards() };
-            board.advance(cards, board.now + Duration::from_secs_f64(TICK_S));
+            board.advance(cards, board.now + Duration::from_secs_f64(self.tick_s));
             for replica in leased.extract_if(.., |replica| replica.progress > 0.9999) {
                 let lane = replica.lane.expect("it has run");
                 board.finish(replica.number, lane);
@@ -136,7 +143,8 @@ impl ModelJob {
                 let Some(lane) = replica.lane else { continue };
                 let shared_s: f64 =
                     busy.iter().filter(|used| **used == lane).map(|_| self.time_s(lane)).sum();
-                replica.progress += TICK_S / shared_s;
+                let gain = if lane == CORES { self.sharing_gain } else { 1.0 };
+                replica.progress += self.tick_s / self.time_s(lane).max(shared_s / gain);
                 board.report_progress(replica.number, lane, replica.progress);
                 if let Some(order) = board.begin_probe(replica.number) {
                     let probed_s = self.time_s(ComputeLane::Card(order.card));
@@ -144,16 +152,18 @@ impl ModelJob {
                     result.probes += 1;
                 }
             }
-            result.virtual_s += TICK_S;
+            result.virtual_s += self.tick_s;
         }
     }
 }
 
 #[test]
 fn a_slow_card_gets_nothing_and_is_measured_once_a_minute() {
-    let result = ModelJob { gains: &[0.05], ..RANGE }.run();
-    assert_eq!(result.replicas_in(CORES), 40);
-    assert_eq!(result.probes, 2);
+    for work in [CardTaskClass::Kernel, CardTaskClass::Decimals] {
+        let result = ModelJob { gains: &[0.05], work, ..RANGE }.run();
+        assert_eq!(result.replicas_in(CORES), 40);
+        assert_eq!(result.probes, 2);
+    }
 }
 
 #[test]
@@ -224,4 +234,69 @@ fn a_task_goes_from_a_lost_card_to_the_next_and_from_one_that_declines_to_the_co
     board.advance(job.cards(), board.now);
     board.assign();
     assert_eq!(board.lane(number), Some(CORES));
+}
+
+/// Returns jobs for a machine with `threads`, of which one task keeps only some busy: a twentieth of it is serial.
+fn jobs_on(threads: f64) -> Vec<ModelJob<'static>> {
+    let speedup = 1.0 / (0.05 + 0.95 / threads);
+    let jobs = [(1, 1, 200.0), (2, 1, 200.0), (3, 1, 200.0), (1, 6, 50.0)];
+    let decimals = jobs.map(|(workers, tasks, task_s)| ModelJob { workers, tasks, task_s, ..DECIMALS });
+    let ranges = [1, 3].map(|workers| ModelJob { workers, tasks: 6, task_s: 30.0, ..RANGE });
+    let scaled = |job: ModelJob<'static>| ModelJob {
+        task_s: job.task_s / speedup,
+        tick_s: job.task_s / speedup / 20.0,
+        sharing_gain: threads / speedup,
+        ..job
+    };
+    decimals.into_iter().chain(ranges).map(scaled).collect()
+}
+
+#[test]
+fn no_card_delays_a_job_much_and_a_fast_one_shortens_it_on_any_number_of_threads() {
+    let mut failures = Vec::new();
+    for threads in [2.0, 8.0, 32.0, 128.0] {
+        for job in jobs_on(threads) {
+            let alone_s = job.run().virtual_s;
+            for gain in [0.1, 0.3, 0.5, 0.7, 1.0, 1.5, 3.0, 10.0, 100.0] {
+                // Samples that flatter the card may cost as much as they are wrong.
+                for (sample_bias, share_max) in [(0.5, 1.2), (1.0, 1.2), (2.0, 2.0)] {
+                    let share = ModelJob { gains: &[gain], sample_bias, ..job }.run().virtual_s / alone_s;
+                    if share > if gain >= 10.0 { 0.7 } else { share_max } {
+                        let ModelJob { workers, tasks, .. } = job;
+                        failures.push(format!("{threads} threads, {workers} x {tasks} tasks, gain {gain}, bias {sample_bias}: {share:.2}"));
+                    }
+                }
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{failures:#?}");
+}
+
+#[test]
+fn a_slower_card_takes_a_replica_while_the_cores_compute_another() {
+    for (workers, gain) in [(2, 0.7), (3, 0.5)] {
+        let result = ModelJob { gains: &[gain], workers, ..DECIMALS }.run();
+        assert_eq!(result.replicas_in(FIRST), 1, "{result:?}");
+        assert!(result.virtual_s < 0.8 * f64::from(workers) * DECIMALS.task_s, "{result:?}");
+    }
+    assert_eq!(ModelJob { gains: &[0.7], workers: 1, ..DECIMALS }.run().lanes[&0], [CORES]);
+}
+
+#[test]
+fn a_software_adapter_is_not_measured_for_decimals() {
+    let result = ModelJob { gains: &[9.0], is_hardware: false, ..DECIMALS }.run();
+    assert_eq!((result.probes, result.replicas_in(FIRST)), (0, 0));
+}
+
+#[test]
+fn a_card_sums_the_series_of_an_audit_only_if_it_is_long_and_the_card_is_faster() {
+    let at = |term_s: f64| {
+        move |terms: std::ops::Range<u64>| {
+            Some(term_s * f64::from(u32::try_from(terms.end - terms.start).ok()?))
+        }
+    };
+    assert!(is_card_faster(5..1 << 26, at(1e-7), at(1e-8)));
+    assert!(!is_card_faster(5..1 << 26, at(1e-7), at(1e-6)));
+    assert!(!is_card_faster(5..1 << 26, at(1e-7), |_| None));
+    assert!(!is_card_faster(5..1 << 20, at(1e-7), |_| panic!("a short series waits for no card")));
 }

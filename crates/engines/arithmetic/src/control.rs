@@ -209,6 +209,10 @@ impl Control {
         self.0.card_work.load(Ordering::Relaxed)
     }
 
+    pub fn host_work(&self) -> u64 {
+        self.0.host_work.load(Ordering::Relaxed)
+    }
+
     /// Makes the CPU go on without the card and its checkpoints. The caller has discarded all that the card computed
     /// since its work stood at `kept_work`.
     pub fn abandon_card(&self, kept_work: u64) {
@@ -235,7 +239,7 @@ impl Control {
     /// The card's share of the counted work in thousandths, rounded down. `None` if no work of a card was counted.
     pub fn card_share_permille(&self) -> Option<u16> {
         let card = u128::from(self.card_work());
-        let host = u128::from(self.0.host_work.load(Ordering::Relaxed));
+        let host = u128::from(self.host_work());
         (card > 0).then(|| u16::try_from(1000 * card / (card + host)).unwrap_or(1000))
     }
 

@@ -24,7 +24,7 @@ pub struct Thresholds {
     pub gmp_digits: u64,
     /// Subtrees, quotients, roots and powers of at least this many bits go to a card, if the computation has one.
     pub card_bits: u64,
-    /// Newton's iteration on a card starts from at most this many of its words, which GMP computes.
+    /// Newton's iteration on a card starts from at most this many of its words, which the host computes.
     pub card_start_words: u64,
     /// Two factors in the host's memory are worth copying to a card and back if each has this many limbs.
     pub offload_words: usize,
@@ -41,7 +41,7 @@ impl Thresholds {
         huge_bits: 1 << 26,
         gmp_digits: 10_000,
         card_bits: 1 << 16,
-        card_start_words: 1 << 10,
+        card_start_words: 1 << 13,
         offload_words: 1 << 14,
     };
 

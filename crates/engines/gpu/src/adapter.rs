@@ -20,7 +20,7 @@ use super::{
 };
 
 /// A user's selection of adapters.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum GpuChoice {
     /// Every hardware adapter, or the software adapters if there is no hardware.
     Best,
@@ -107,19 +107,11 @@ impl GpuAdapter {
         found.into_iter().zip(device_names).enumerate().map(adapter).collect()
     }
 
-    /// Returns the adapters that match any of `choices`, without duplicates.
+    /// Returns those of `all` that match any of `choices`, without duplicates.
     ///
     /// # Errors
     /// Returns [`GpuError::NoAdapter`] if the machine has no adapter, and [`GpuError::NoSuchAdapter`] or
     /// [`GpuError::Slurm`] if a choice matches none.
-    pub fn choose(choices: &[GpuChoice]) -> Result<Vec<Self>, GpuError> {
-        Self::choose_among(&Self::all(), choices)
-    }
-
-    /// Like [`GpuAdapter::choose`], for adapters that are already listed.
-    ///
-    /// # Errors
-    /// The same as for [`GpuAdapter::choose`].
     pub fn choose_among(all: &[Self], choices: &[GpuChoice]) -> Result<Vec<Self>, GpuError> {
         if all.is_empty() && !choices.is_empty() {
             return Err(GpuError::NoAdapter(Self::problems(all)));

@@ -5,33 +5,28 @@
 //! output is filled with [`SENTINEL`] before each dispatch, which exposes any element that the kernel did not
 //! write. An output counts only with its receipt ([`super::receipt`]).
 
-mod panics;
-
 use std::{
     collections::BTreeMap,
-    mem::ManuallyDrop,
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicU32, Ordering},
         mpsc,
     },
-    time::Duration,
+    thread,
 };
 
 use super::{
     adapter::GpuAdapter,
-    deadline::{COMPILE_TIMEOUT, compile_with_timeout},
     fault::GpuError,
+    gentle,
     kernel::{KernelKey, ZERO_WORKGROUP_MEMORY},
     receipt::{self, ALIGNMENT_BYTES, RECEIPT_BYTES, TICKET_BYTES, Ticket},
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
+    watch::{DriverCall, STACK_BYTES, rules},
 };
 
 /// The value that fills an output buffer before the kernel runs.
 pub const SENTINEL: u32 = 0xa5c3_5a3c;
-/// The time after which a dispatch counts as stalled. Dispatches are sized to take a tenth of a second, but a
-/// software adapter may share its cores with other work.
-const DISPATCH_TIMEOUT: Duration = Duration::from_mins(2);
 /// The number of workgroups in a dispatch that an adapter must offer to be opened.
 pub(super) const WORKGROUPS_MIN: u32 = 1024;
 /// The maximum number of buffer sets cached for reuse.
@@ -41,6 +36,7 @@ const FREE_BUFFERS_MAX: usize = 16;
 const WORKGROUP_STORAGE_BYTES: u32 = 16 << 10;
 /// The binding of [`DispatchSetup::memory`].
 const MEMORY_BINDING: u32 = 2;
+const COMPILER_THREAD: &str = "compiler";
 
 /// The checks that naga adds to every kernel. They leave out its 64-bit counter in each loop, which costs a tenth of
 /// the instructions and prevents unrolling. Every loop of a kernel must therefore end by itself.
@@ -53,21 +49,19 @@ pub enum DeviceDrill {
     /// The commands of the submission with this serial number are left out, and success is reported. Serial
     /// numbers count from 1.
     SkippedSubmission(u32),
-    /// Every generated shader misses its deadline.
-    SlowCompiler,
     /// The card is so slow that a dispatch of a scan has a budget of only this many steps.
     DispatchSteps(u64),
     /// This function changes the output of every dispatch, after its receipt was checked.
     WrongOutput(fn(&mut [u32])),
-    /// Changes the input of each dispatch of a scan.
-    WrongScanInput(fn(&mut [u8])),
+    /// Changes the card's table of primes.
+    WrongPrimes(fn(&mut [u32])),
 }
 
 /// An opened GPU.
 #[derive(Debug)]
 pub(super) struct Device {
     gpu: wgpu::Device,
-    queue: ManuallyDrop<wgpu::Queue>,
+    queue: wgpu::Queue,
     name: String,
     variant: Variant,
     layout: wgpu::BindGroupLayout,
@@ -89,7 +83,7 @@ struct DispatchBuffers {
     readback: wgpu::Buffer,
 }
 
-/// How a dispatch of a screening differs from one of a job.
+/// How a dispatch of a screening or of a sieve differs from others.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct DispatchSetup<'a> {
     /// The value that fills the output before the kernel runs.
@@ -119,12 +113,13 @@ impl Device {
     /// Opens an adapter with its maximum limits, for one kernel variant and with further `features`.
     ///
     /// # Errors
-    /// Returns [`GpuError::Unusable`] or [`GpuError::Limit`].
+    /// Returns [`GpuError::Unusable`], [`GpuError::OutOfMemory`] or [`GpuError::Limit`].
     pub(super) fn open(
         adapter: &GpuAdapter,
         variant: Variant,
         features: wgpu::Features,
     ) -> Result<Self, GpuError> {
+        let _call = DriverCall::begin();
         let name = adapter.device_name();
         let limits = adapter.wgpu().limits();
         check_limits(&name, &limits)?;
@@ -132,16 +127,23 @@ impl Device {
             label: Some("quorate"),
             required_features: variant.features() | features,
             required_limits: limits,
+            // The default takes memory in blocks of 128 MiB, which a busy card may not have.
+            memory_hints: wgpu::MemoryHints::MemoryUsage,
             ..wgpu::DeviceDescriptor::default()
         };
-        let (device, queue) = pollster::block_on(adapter.wgpu().request_device(&descriptor))
-            .map_err(|error| GpuError::Unusable { device: name.clone(), reason: error.to_string() })?;
+        let (device, queue) =
+            pollster::block_on(adapter.wgpu().request_device(&descriptor)).map_err(|error| {
+                match error.to_string() {
+                    reason if is_lack_of_memory(&reason) => GpuError::OutOfMemory { device: name.clone() },
+                    reason => GpuError::Unusable { device: name.clone(), reason },
+                }
+            })?;
         let fault = Arc::new(Mutex::new(None));
         install_error_callbacks(&device, &name, &fault);
         let layout = bind_group_layout(&device, &[]);
         Ok(Self {
             gpu: device,
-            queue: ManuallyDrop::new(queue),
+            queue,
             name,
             variant,
             layout,
@@ -178,7 +180,7 @@ impl Device {
 
     /// Records `error` unless a failure is already recorded. Returns the first failure.
     pub(super) fn fail(&self, error: GpuError) -> GpuError {
-        self.fail_handle()(error)
+        self.fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error).clone()
     }
 
     /// Records that the CPU found another result than a kernel. Returns the first failure.
@@ -192,15 +194,11 @@ impl Device {
         fault.take_if(|error| matches!(error, GpuError::Mismatch { .. }));
     }
 
-    /// Returns [`Device::fail`] as a closure, for a thread that does not hold the device.
-    pub(super) fn fail_handle(&self) -> impl FnOnce(GpuError) -> GpuError + use<> {
-        let fault = Arc::clone(&self.fault);
-        move |error| fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error).clone()
-    }
-
     /// Destroys the device. Later calls fail as they would on a lost device.
     pub(super) fn destroy(&self) {
         self.gpu.destroy();
+        // wgpu reports this loss only at a poll, and calls new kernels invalid until then.
+        let _ = self.gpu.poll(wgpu::PollType::Poll);
     }
 
     /// Submits a dispatch of `workgroups` workgroups. The length of `input` and `output_bytes` must be
@@ -216,26 +214,11 @@ impl Device {
         workgroups: u32,
     ) -> Result<PendingDispatch, GpuError> {
         self.check()?;
-        self.launch_pipeline(&self.kernel(kernel)?, kernel.shader.name(), input, output_bytes, workgroups)
+        let setup = DispatchSetup { blank: SENTINEL, memory: None };
+        self.launch_with(setup, &self.kernel(kernel)?, kernel.shader.name(), input, output_bytes, workgroups)
     }
 
     /// Like [`Device::launch`], for a compiled kernel whose name in messages is `kernel`.
-    ///
-    /// # Errors
-    /// Returns a [`GpuError`] if the device fails.
-    pub(super) fn launch_pipeline(
-        &self,
-        pipeline: &wgpu::ComputePipeline,
-        kernel: &'static str,
-        input: &[u8],
-        output_bytes: u64,
-        workgroups: u32,
-    ) -> Result<PendingDispatch, GpuError> {
-        let setup = DispatchSetup { blank: SENTINEL, memory: None };
-        self.launch_with(setup, pipeline, kernel, input, output_bytes, workgroups)
-    }
-
-    /// Like [`Device::launch_pipeline`], with another setup.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
@@ -249,6 +232,7 @@ impl Device {
         workgroups: u32,
     ) -> Result<PendingDispatch, GpuError> {
         self.check()?;
+        let _call = DriverCall::begin();
         let ticket = self.ticket(u64::from(workgroups) * u64::from(WORKGROUP_INVOCATIONS));
         let ticket_offset = (input.len() as u64).next_multiple_of(ALIGNMENT_BYTES);
         let receipt_offset = output_bytes.next_multiple_of(ALIGNMENT_BYTES);
@@ -282,7 +266,8 @@ impl Device {
             pass.dispatch_workgroups(workgroups, 1, 1);
         }
         encoder.copy_buffer_to_buffer(&buffers.output, 0, &buffers.readback, 0, readback_bytes);
-        let submission = self.submit(encoder, kernel, ticket, &buffers.readback.slice(..readback_bytes))?;
+        let submission =
+            self.submit(encoder.finish(), kernel, ticket, &buffers.readback.slice(..readback_bytes))?;
         Ok(PendingDispatch { buffers, submission, output_bytes })
     }
 
@@ -298,7 +283,7 @@ impl Device {
     /// Returns a [`GpuError`] if the device fails.
     pub(super) fn submit(
         &self,
-        commands: wgpu::CommandEncoder,
+        commands: wgpu::CommandBuffer,
         kernel: &'static str,
         ticket: Ticket,
         readback: &wgpu::BufferSlice<'_>,
@@ -306,7 +291,15 @@ impl Device {
         self.check()?;
         let is_skipped =
             matches!(self.drill, Some(DeviceDrill::SkippedSubmission(serial)) if serial == ticket.serial);
-        let index = self.queue.submit((!is_skipped).then(|| commands.finish()));
+        let submit = || self.queue.submit((!is_skipped).then_some(commands));
+        let index = if rules().is_gentle {
+            gentle::in_turn(|| {
+                let index = submit();
+                self.poll(&index).map(|()| index)
+            })?
+        } else {
+            submit()
+        };
         self.check()?;
         let (sender, mapped) = mpsc::sync_channel(1);
         readback.map_async(wgpu::MapMode::Read, move |result| {
@@ -321,6 +314,7 @@ impl Device {
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
     pub(super) fn read_output(&self, pending: PendingDispatch) -> Result<Vec<u32>, GpuError> {
+        let _call = DriverCall::begin();
         let PendingDispatch { buffers, submission, output_bytes } = pending;
         let view = self.wait_for(&submission, &buffers.readback.slice(..readback_bytes(output_bytes)))?;
         let (chunks, _) = view[..to_usize(output_bytes)].as_chunks::<4>();
@@ -348,23 +342,9 @@ impl Device {
         submission: &PendingSubmission,
         readback: &wgpu::BufferSlice<'_>,
     ) -> Result<wgpu::BufferView, GpuError> {
-        let submission_index = Some(submission.index.clone());
-        let wait = wgpu::PollType::Wait { submission_index, timeout: Some(DISPATCH_TIMEOUT) };
-        // Polling a lost device frees its buffers, which another thread may still be reading.
-        self.check()?;
-        let polled = panics::caught(|| self.gpu.poll(wait));
-        self.check()?;
+        self.poll(&submission.index)?;
         let lost = |reason: String| self.fail(GpuError::Lost { device: self.name.clone(), reason });
-        match polled.map_err(|message| lost(one_line(&message)))? {
-            Ok(_) => {}
-            Err(wgpu::PollError::Timeout) => {
-                let waited_s = DISPATCH_TIMEOUT.as_secs();
-                return Err(self.fail(GpuError::Stalled { device: self.name.clone(), waited_s }));
-            }
-            // The device was lost in the meantime and never accepted the submission.
-            Err(error) => return Err(lost(error.to_string())),
-        }
-        match submission.mapped.recv_timeout(DISPATCH_TIMEOUT) {
+        match submission.mapped.recv_timeout(rules().timeout) {
             Ok(Ok(())) => {}
             Ok(Err(error)) => return Err(lost(error.to_string())),
             Err(_) => return Err(lost("its output never arrived".to_owned())),
@@ -375,6 +355,24 @@ impl Device {
             self.fail(GpuError::Incomplete { device: self.name.clone(), kernel: submission.kernel, fault })
         })?;
         Ok(view)
+    }
+
+    /// Waits until a submission completes. wgpu panics if the driver reports an error meanwhile.
+    fn poll(&self, index: &wgpu::SubmissionIndex) -> Result<(), GpuError> {
+        let timeout = rules().timeout;
+        // Polling a lost device frees its buffers, which another thread may still be reading.
+        self.check()?;
+        let polled = self
+            .gpu
+            .poll(wgpu::PollType::Wait { submission_index: Some(index.clone()), timeout: Some(timeout) });
+        self.check()?;
+        let Err(error) = polled else { return Ok(()) };
+        let device = self.name.clone();
+        Err(self.fail(match error {
+            wgpu::PollError::Timeout => GpuError::Stalled { device, waited_s: timeout.as_secs() },
+            // The device was lost in the meantime and never accepted the submission.
+            wgpu::PollError::WrongSubmissionIndex(..) => GpuError::Lost { device, reason: error.to_string() },
+        }))
     }
 
     pub(super) fn gpu(&self) -> &wgpu::Device {
@@ -390,9 +388,9 @@ impl Device {
         &self.layout
     }
 
-    /// Returns [`Device::layout`] with a third buffer, which the kernel reads and writes.
-    pub(super) fn layout_with_memory(&self) -> wgpu::BindGroupLayout {
-        bind_group_layout(&self.gpu, &[storage_entry(MEMORY_BINDING, false)])
+    /// Returns [`Device::layout`] with a third buffer.
+    pub(super) fn layout_with_memory(&self, is_read_only: bool) -> wgpu::BindGroupLayout {
+        bind_group_layout(&self.gpu, &[storage_entry(MEMORY_BINDING, is_read_only)])
     }
 
     pub(super) fn buffer(&self, size: u64, usage: wgpu::BufferUsages) -> wgpu::Buffer {
@@ -418,7 +416,7 @@ impl Device {
     /// Compiles a kernel for the given bind group layout.
     ///
     /// # Errors
-    /// Returns a [`GpuError`] if the device fails or the compiler times out.
+    /// Returns a [`GpuError`] if the device fails.
     pub(super) fn compile(
         &self,
         name: KernelKey,
@@ -427,10 +425,10 @@ impl Device {
         self.compile_source(name.shader.name(), name.shader.source(self.variant), name.overrides(), layout)
     }
 
-    /// Like [`Device::compile`], for a kernel that no job uses.
+    /// Like [`Device::compile`], for any source.
     ///
     /// # Errors
-    /// Returns a [`GpuError`] if the device fails or the compiler times out.
+    /// Returns a [`GpuError`] if the device fails.
     pub(super) fn compile_source(
         &self,
         label: &'static str,
@@ -438,34 +436,18 @@ impl Device {
         constants: Vec<(&'static str, f64)>,
         layout: &wgpu::BindGroupLayout,
     ) -> Result<wgpu::ComputePipeline, GpuError> {
-        let compile = self.compiler(label, source, constants, layout);
-        let pipeline = compile_with_timeout(COMPILE_TIMEOUT, &self.name, label, compile)
-            .map_err(|error| self.fail(error))?;
         self.check()?;
-        Ok(pipeline)
-    }
-
-    /// Compiles a generated shader. The compiling thread holds `token` until it ends.
-    ///
-    /// # Errors
-    /// Returns [`GpuError::SlowCompiler`], which leaves the device in service, or another [`GpuError`] if it fails.
-    pub(super) fn compile_generated(
-        &self,
-        label: &'static str,
-        source: String,
-        token: Arc<()>,
-    ) -> Result<wgpu::ComputePipeline, GpuError> {
+        (rules().on_compiling)(true);
+        let _call = DriverCall::begin_compilation();
+        let compiling = thread::Builder::new()
+            .name(COMPILER_THREAD.to_owned())
+            .stack_size(STACK_BYTES)
+            .spawn(self.compiler(label, source, constants, layout));
+        let unusable = |reason: String| self.fail(GpuError::Unusable { device: self.name.clone(), reason });
+        let compiled = compiling.map_err(|error| unusable(error.to_string()))?.join();
+        let pipeline = compiled.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         self.check()?;
-        let compile = self.compiler(label, source, Vec::new(), &self.layout);
-        let compile_with_token = move || {
-            let pipeline = compile();
-            drop(token);
-            pipeline
-        };
-        let is_slow = matches!(self.drill, Some(DeviceDrill::SlowCompiler));
-        let limit = if is_slow { Duration::ZERO } else { COMPILE_TIMEOUT };
-        let pipeline = compile_with_timeout(limit, &self.name, label, compile_with_token)?;
-        self.check()?;
+        (rules().on_compiling)(false);
         Ok(pipeline)
     }
 
@@ -523,16 +505,6 @@ impl Device {
     }
 }
 
-impl Drop for Device {
-    fn drop(&mut self) {
-        // SAFETY: nothing uses the field after this.
-        let queue = unsafe { ManuallyDrop::take(&mut self.queue) };
-        if let Err(message) = panics::caught(|| drop(queue)) {
-            tracing::warn!("{} failed while it was closed: {}", self.name, one_line(&message));
-        }
-    }
-}
-
 /// Returns the size of an output with the receipt behind it.
 fn readback_bytes(output_bytes: u64) -> u64 {
     output_bytes.next_multiple_of(ALIGNMENT_BYTES) + RECEIPT_BYTES
@@ -558,7 +530,7 @@ fn check_limits(device: &str, limits: &wgpu::Limits) -> Result<(), GpuError> {
             limits.max_compute_workgroup_storage_size,
             WORKGROUP_STORAGE_BYTES,
         ),
-        ("maxStorageBuffersPerShaderStage", limits.max_storage_buffers_per_shader_stage, 3),
+        ("maxStorageBuffersPerShaderStage", limits.max_storage_buffers_per_shader_stage, 4),
         ("maxComputeWorkgroupsPerDimension", limits.max_compute_workgroups_per_dimension, WORKGROUPS_MIN),
     ];
     for (limit, offered, needed) in needs {
@@ -580,7 +552,16 @@ fn install_error_callbacks(device: &wgpu::Device, name: &str, fault: &Arc<Mutex<
     let device_name = name.to_owned();
     device.set_device_lost_callback(move |reason, message| {
         let reason = if message.is_empty() { format!("{reason:?}") } else { message };
-        record(&shared_fault, GpuError::Lost { device: device_name.clone(), reason });
+        let device = device_name.clone();
+        // wgpu gives a device up after any error of its driver, and calls this on the thread that has met the error.
+        let error = if is_lack_of_memory(&reason) {
+            GpuError::OutOfMemory { device }
+        } else if thread::current().name() == Some(COMPILER_THREAD) {
+            GpuError::Invalid { device, reason }
+        } else {
+            GpuError::Lost { device, reason }
+        };
+        record(&shared_fault, error);
     });
     let shared_fault = Arc::clone(fault);
     let device_name = name.to_owned();
@@ -592,6 +573,11 @@ fn install_error_callbacks(device: &wgpu::Device, name: &str, fault: &Arc<Mutex<
         };
         record(&shared_fault, error);
     }));
+}
+
+/// wgpu tells why a device does not open, or is lost, only as text.
+fn is_lack_of_memory(reason: &str) -> bool {
+    reason.contains("Not enough memory") || reason.contains("Out of memory")
 }
 
 /// Collapses wgpu's multi-line error messages.

@@ -4,7 +4,7 @@
 //! becomes small or negative. Sums wrap, so the result does not depend on how the terms are split or in which
 //! order dispatches finish. The CPU also computes the sums of some random workgroups, and compares them.
 
-use std::{collections::VecDeque, ops::Range, time::Instant};
+use std::{collections::VecDeque, ops::Range};
 
 use arithmetic::control::Control;
 use digits::digit_extraction::{partial_sum, reference_sum};
@@ -15,15 +15,13 @@ use super::{
     GpuEngine,
     device::{Device, PendingDispatch},
     fault::GpuError,
+    gentle::Stopwatch,
     kernel::{Constants, DigitConstants, KernelKey},
-    pace::Pace,
+    pace::{Pace, in_flight_max},
     receipt::WORK_TURNS_MAX,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// The maximum number of dispatches in flight: one runs while the next is queued and the previous one is read
-/// back.
-const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups that keeps the largest GPU busy. A dispatch has no more.
 const WORKGROUPS_TARGET: u32 = 8192;
 /// The number of terms that amortizes an invocation's part in the reduction and the receipt.
@@ -211,12 +209,12 @@ fn sum_of_component(
     let mut total = vec![0_u64; task.limbs()];
     let mut in_flight: VecDeque<(TermSegment, PendingDispatch)> = VecDeque::new();
     let mut next = terms.start;
-    let mut last_completion = Instant::now();
+    let mut last_completion = Stopwatch::start();
     while next < terms.end || !in_flight.is_empty() {
         progress.control.check()?;
-        if next < terms.end && in_flight.len() < IN_FLIGHT_MAX {
+        if next < terms.end && in_flight.len() < in_flight_max() {
             if in_flight.is_empty() {
-                last_completion = Instant::now();
+                last_completion = Stopwatch::start();
             }
             let count = terms.end - next;
             let count = u32::try_from(count)
@@ -231,7 +229,7 @@ fn sum_of_component(
             let words = engine.device.read_output(pending)?;
             let elapsed = last_completion.elapsed();
             engine.record_dispatch(segment.terms, elapsed);
-            last_completion = Instant::now();
+            last_completion = Stopwatch::start();
             let (sums, _) = words.as_chunks::<SUM_WORDS>();
             engine.sampler.check(elapsed, sums.len(), |workgroup| {
                 check_sum(engine, task, component, segment.terms_of(workgroup), &sums[workgroup])

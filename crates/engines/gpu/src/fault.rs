@@ -45,15 +45,15 @@ pub enum GpuError {
         /// The driver's message.
         reason: String,
     },
-    /// A dispatch timed out.
+    /// A call into the driver timed out.
     #[error(
-        "{device} did not finish a dispatch within {waited_s} s; check the system log, and lower its clocks if it \
-         happens again"
+        "{device} did not answer within {waited_s} s; check the system log, and lower its clocks if it \
+         happens again; --gpu-timeout gives a slow driver more time"
     )]
     Stalled { device: String, waited_s: u64 },
     /// The driver's shader compiler timed out.
     #[error(
-        "{device} did not compile its kernels within {waited_s} s; update its driver, or choose another with --gpu=NAME"
+        "{device} did not compile a kernel within {waited_s} s; update its driver, or choose another with --gpu=NAME"
     )]
     SlowCompiler { device: String, waited_s: u64 },
     #[error("{device} is out of memory; stop other processes that use it")]
@@ -96,7 +96,7 @@ pub enum GpuError {
         difference: String,
     },
     /// An earlier error put the engine out of service.
-    #[error("{device} is out of service after an earlier error; restart the worker to use it again")]
+    #[error("{device} is out of service after an earlier error")]
     OutOfService { device: String },
     #[error("no GPU kernel computes this task")]
     NoKernel,
@@ -117,17 +117,5 @@ impl GpuError {
     /// Returns whether this error puts the engine out of service.
     pub fn ends_service(&self) -> bool {
         !matches!(self, Self::Cancelled(_) | Self::NoKernel)
-    }
-
-    /// Returns whether reopening the device may help. It does not after a wrong result or a rejected kernel.
-    pub fn is_transient(&self) -> bool {
-        matches!(
-            self,
-            Self::Lost { .. }
-                | Self::Stalled { .. }
-                | Self::Incomplete { .. }
-                | Self::OutOfMemory { .. }
-                | Self::Unusable { .. }
-        )
     }
 }

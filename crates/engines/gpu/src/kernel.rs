@@ -69,10 +69,11 @@ impl KernelKey {
                 Constants::Series(SeriesConstants::of(&HypergeometricSeries::chudnovsky())),
                 Constants::Series(SeriesConstants([small(COEFFICIENTS_MAX); 4])),
             ],
-            Shader::LongForward | Shader::LongInverse => {
+            Shader::LongForward | Shader::LongConvolution => {
                 vec![Constants::FirstPass(true), Constants::FirstPass(false)]
             }
             Shader::WordArithmetic
+            | Shader::LongInverse
             | Shader::LongProduct
             | Shader::LongShortProduct
             | Shader::LongSum

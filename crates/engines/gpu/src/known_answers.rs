@@ -1,7 +1,9 @@
-//! Runs the known-answer tests, which compare each kernel with its CPU reference before the GPU gets a lease.
+//! Runs the known-answer tests, which compare each kernel with its CPU reference before it gets work.
 //!
 //! The expected answers come from the simplest CPU code and never from another GPU, because adapters with the
 //! same driver share its bugs.
+
+use std::sync::Arc;
 
 use arithmetic::{
     control::Control,
@@ -15,9 +17,8 @@ use job::hex_digits::{HexConstant, HexTerms};
 use rug::Integer;
 
 use super::{
-    GpuEngine, GpuError,
+    GpuEngine, GpuError, KernelFamily,
     digit_extraction::sum,
-    peak,
     residues::{DEPTH_MAX, SHALLOW_DEPTH_MAX},
     shader::Shader,
     word_arithmetic::{edge_cases, on_gpu, word_arithmetic},
@@ -29,19 +30,28 @@ const POSITIONS: [u64; 3] = [20, 12_345_678, 100_000_000_000];
 const TERMS: u64 = 70;
 
 impl GpuEngine {
-    /// Runs the known-answer tests of every kernel that a task can use.
+    /// Runs the known-answer tests of one family.
     ///
     /// # Errors
     /// Returns [`GpuError::WrongAnswer`], or another [`GpuError`] if the device fails. The engine is then out
     /// of service.
-    pub fn check_known_answers(&self) -> Result<(), GpuError> {
-        let result = self
-            .check_word_arithmetic()
-            .and_then(|()| self.check_digit_extraction())
-            .and_then(|()| self.check_series_residues())
-            .and_then(|()| self.check_scan_kernels())
-            .and_then(|()| self.check_integer_peak());
-        result.map_err(|error| self.device.fail(error))
+    pub fn check_known_answers(self: &Arc<Self>, family: KernelFamily) -> Result<(), GpuError> {
+        let words = || self.check_word_arithmetic();
+        let ranges = || words().and_then(|()| self.check_scan_kernels());
+        let result = match family {
+            KernelFamily::HexDigits => words().and_then(|()| self.check_digit_extraction()),
+            KernelFamily::Ranges => ranges(),
+            KernelFamily::Factors => ranges().and_then(|()| self.check_factor_lists()),
+            KernelFamily::LongIntegers => self.check_long_integers(),
+            KernelFamily::Audits => words().and_then(|()| self.check_series_residues()),
+        };
+        result.map_err(|error| match self.device.fail(error) {
+            // The CPU's sample of a dispatch may find the fault first.
+            GpuError::Mismatch { device, kernel, difference } => {
+                GpuError::WrongAnswer { device, kernel, difference }
+            }
+            error => error,
+        })
     }
 
     fn check_word_arithmetic(&self) -> Result<(), GpuError> {
@@ -132,16 +142,6 @@ impl GpuEngine {
             }
         }
         Ok(())
-    }
-
-    fn check_integer_peak(&self) -> Result<(), GpuError> {
-        let answers = peak::on_gpu(&self.device, 5, peak::MULTIPLIER, 130)?;
-        let expected: Vec<u32> = (0..130).map(|id| peak::integer_peak(id, 5, peak::MULTIPLIER)).collect();
-        if answers == expected {
-            Ok(())
-        } else {
-            Err(self.wrong_answer(Shader::IntegerPeak, mismatch_message()))
-        }
     }
 
     fn wrong_answer(&self, kernel: Shader, difference: String) -> GpuError {

@@ -1,8 +1,9 @@
 //! Implements the GPU engine. Its integer-only kernels produce the same bits as the CPU on every vendor's
 //! device.
 //!
-//! [`GpuAdapter`] lists the machine's adapters, and [`GpuEngine`] is an opened adapter that has passed the
-//! known-answer tests. The engine's methods block and may be called from several threads.
+//! [`GpuAdapter`] lists the machine's adapters, and [`GpuEngine`] is an opened adapter. The engine's methods block
+//! and may be called from several threads. A driver may crash or hang in any of them, so a worker calls them in a
+//! child process ([`watch`]).
 //!
 //! # Why the results are the same everywhere
 //!
@@ -13,53 +14,54 @@
 //!
 //! Kernels are written against an unsigned 64-bit word type. `word64_base.wgsl` builds it from two 32-bit
 //! limbs and needs only baseline WGSL, while `word64_native.wgsl` uses the adapter's 64-bit integers. Both
-//! define the same names, so the kernels have a single source ([`Variant`]). [`GpuEngine::open`] times both on
-//! the adapter and keeps the faster one.
+//! define the same names, so the kernels have a single source ([`Variant`]). [`GpuEngine::fastest_first`] times both
+//! on the adapter.
 //!
 //! Each dispatch is sized from the measured rate to take a tenth of a second, and up to three are in flight, but
 //! only one of a scan.
 //!
-//! # Known-answer tests before the first lease
+//! # Known-answer tests
 //!
-//! Every kernel must match its CPU reference or GMP, including at the boundaries of its input ranges:
+//! Before a [`KernelFamily`] gets work, its kernels must match their CPU reference or GMP, including at the boundaries
+//! of their input ranges:
 //!
 //! | kernel | test input |
 //! |---|---|
 //! | `word_arithmetic` | every routine of the shared arithmetic on edge cases |
 //! | `digit_extraction` | 70 terms from the middle of every series, after 20, 12,345,678 and 10^11 digits |
 //! | `residues`, `series_residues` | expressions with every step and two series, modulo primes from 3 to below 2^63 |
-//! | `scan` | 130 points of three statements, which call every function of the templates |
+//! | `scan` | some hundred points of several statements, which call every function of the templates |
 //! | `integer_peak` | chains of `a = a * x + b`, whose rate is the baseline for the other kernels |
-//!
-//! The kernels for long integers ([`GpuCard`]) have no known-answer tests. Instead, the CPU checks each of their
-//! results modulo a prime.
+//! | `long_*` | products with transforms of one to three passes and with long carries, and 1,000 decimals of pi |
 //!
 //! # Checks of each dispatch
 //!
 //! - Every kernel returns a receipt with the dispatch's serial number and the count of invocations that ran to
 //!   their end (`receipt.rs`). An invocation gets no more work than the software driver lets its loops do.
-//! - The CPU evaluates every counterexample.
+//! - The CPU evaluates every counterexample, and checks every result of a [`GpuCard`] modulo a prime.
 //! - The CPU computes random parts of the dispatches again, for a hundredth of the GPU's time (`sample.rs`).
 //!
 //! # Failures
 //!
 //! A wrong answer, a missing receipt, a lost device, a failed allocation, a rejected kernel or a dispatch that
-//! takes over two minutes puts the engine permanently out of service. All later calls fail, and the worker
-//! computes on the CPU. [`GpuError::is_transient`] returns whether reopening the device is worth trying.
+//! times out puts the engine permanently out of service, and all later calls fail. wgpu reports some errors of a
+//! driver by a panic.
 
 mod adapter;
 mod cards;
-mod deadline;
 mod device;
 pub mod diagnosis;
 mod digit_extraction;
 mod environment;
 pub mod estimates;
+mod family;
 mod fault;
+mod gentle;
 mod kernel;
 mod kinds;
 mod known_answers;
 mod long;
+mod long_answers;
 mod pace;
 mod peak;
 mod receipt;
@@ -74,6 +76,7 @@ mod slurm;
 pub mod translation;
 mod variant_choice;
 mod vulkan;
+pub mod watch;
 pub mod word_arithmetic;
 
 use std::{
@@ -84,6 +87,7 @@ use std::{
 use arithmetic::control::Control;
 use device::Device;
 use digit_extraction::ExtractionPacing;
+use evaluator::scan::ScanProgress;
 use job::{outcome::Outcome, task::Task};
 use long::LongState;
 use residues::ResiduePaces;
@@ -97,9 +101,11 @@ pub use cards::CardVendor;
 pub use device::{DeviceDrill, SENTINEL};
 pub use digit_extraction::sum_in_one_dispatch;
 pub use environment::{exit_without_drivers, quiet_drivers};
+pub use family::KernelFamily;
 pub use fault::GpuError;
 pub use kernel::KernelKey;
-pub use long::{EngineLoan, GpuCard};
+pub use kinds::with_checkpoints;
+pub use long::GpuCard;
 pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
@@ -108,7 +114,7 @@ pub use scan::{GpuAccelerator, LaneSchedule, RunForm, ScanShader};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 pub use slurm::SlurmCardsError;
 
-/// An opened GPU that has passed the known-answer tests.
+/// An opened GPU.
 #[derive(Debug)]
 pub struct GpuEngine {
     device: Device,
@@ -121,12 +127,12 @@ pub struct GpuEngine {
 }
 
 impl GpuEngine {
-    /// Opens an adapter with the variant that is fastest on it, which takes about half a second to measure. If a
-    /// driver bug makes that variant fail the known-answer tests, the other one is used.
+    /// Opens an adapter with each variant, and returns the engines, the fastest first. The timing takes about half a
+    /// second.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if no variant works.
-    pub fn open(adapter: &GpuAdapter) -> Result<Self, GpuError> {
+    pub fn fastest_first(adapter: &GpuAdapter) -> Result<Vec<Self>, GpuError> {
         let mut engines = Vec::new();
         let mut first_error = None;
         for variant in adapter.variants() {
@@ -135,34 +141,14 @@ impl GpuEngine {
                 Err(error) => first_error = first_error.or(Some(error)),
             }
         }
-        for engine in variant_choice::fastest_first(engines)? {
-            match engine.tested_within(deadline::OPEN_TIMEOUT) {
-                Ok(engine) => return Ok(engine),
-                Err(error @ GpuError::SlowCompiler { .. }) => return Err(error),
-                Err(error) => first_error = first_error.or(Some(error)),
-            }
+        if let Some(error) = first_error.filter(|_| engines.is_empty()) {
+            return Err(error);
         }
-        Err(first_error.unwrap_or(GpuError::NoAdapter(Vec::new())))
+        let engines = variant_choice::fastest_first(engines)?;
+        engines[0].device.check().map(|()| engines)
     }
 
-    /// Opens an adapter with the given variant.
-    ///
-    /// # Errors
-    /// Returns a [`GpuError`] if the adapter does not support the variant or fails a known-answer test.
-    pub fn open_variant(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
-        Self::open_within(adapter, variant, deadline::OPEN_TIMEOUT)
-    }
-
-    /// Like [`GpuEngine::open_variant`], with an explicit time limit.
-    ///
-    /// # Errors
-    /// Also returns [`GpuError::SlowCompiler`] if `limit` expires.
-    pub fn open_within(adapter: &GpuAdapter, variant: Variant, limit: Duration) -> Result<Self, GpuError> {
-        Self::untested(adapter, variant)?.tested_within(limit)
-    }
-
-    /// Opens an adapter that simulates a fault, without the known-answer tests. Used to test the checks of each
-    /// dispatch.
+    /// Opens an adapter that simulates a fault, to test the checks of each dispatch.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the adapter does not support the variant.
@@ -176,7 +162,7 @@ impl GpuEngine {
         Ok(engine)
     }
 
-    /// Opens an adapter without the known-answer tests, for tests and benchmarks of single kernels.
+    /// Opens an adapter. [`GpuEngine::check_known_answers`] tests it.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the adapter does not support the variant.
@@ -194,16 +180,6 @@ impl GpuEngine {
             sampler: Sampler::default(),
             bit_flip: false,
         }
-    }
-
-    /// Returns the engine if it passes the known-answer tests within `limit`.
-    fn tested_within(self, limit: Duration) -> Result<Self, GpuError> {
-        let fail = self.device.fail_handle();
-        let name = self.device_name().to_owned();
-        let check = move || self.check_known_answers().map(|()| self);
-        // On a timeout, marking the device as failed stops the abandoned thread from compiling the next
-        // kernel.
-        deadline::compile_with_timeout(limit, &name, "its kernels", check).map_err(fail)?
     }
 
     /// Enables a drill that flips one bit of a kernel's result, simulating a fault that the known-answer
@@ -241,9 +217,23 @@ impl GpuEngine {
     /// [`GpuError::NoKernel`] and [`GpuError::Cancelled`] leave the engine usable. After any other error it
     /// is out of service.
     pub fn run(&self, task: &Task, control: &Control) -> Result<Outcome, GpuError> {
+        with_checkpoints(task, control, |resumed, save| self.resume(task, resumed, save, control))
+    }
+
+    /// Like [`GpuEngine::run`] for a caller that keeps the checkpoints. A scan calls `save` wherever it could resume.
+    ///
+    /// # Errors
+    /// The same as for [`GpuEngine::run`].
+    pub fn resume(
+        &self,
+        task: &Task,
+        resumed: ScanProgress,
+        save: &mut dyn FnMut(&ScanProgress),
+        control: &Control,
+    ) -> Result<Outcome, GpuError> {
         control.check()?;
         self.device.check().map_err(|_| GpuError::OutOfService { device: self.device_name().to_owned() })?;
-        kinds::run(self, task, control)
+        kinds::run(self, task, resumed, save, control)
     }
 
     /// Runs every routine of the shared word arithmetic. [`word_arithmetic::word_arithmetic`] is the CPU

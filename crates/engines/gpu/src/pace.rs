@@ -6,8 +6,12 @@
 
 use std::time::Duration;
 
+use crate::watch::rules;
+
 /// The target duration of a dispatch.
 const TARGET_DURATION: Duration = Duration::from_millis(100);
+/// The same beside a desktop, which is less than a frame at 144 Hz.
+const GENTLE_DURATION: Duration = Duration::from_millis(5);
 /// The size of the first dispatch: about a millisecond on a large GPU, or a second on a slow core.
 const FIRST_ITEMS: u32 = 1 << 15;
 /// The minimum size of a dispatch.
@@ -17,6 +21,15 @@ const ITEMS_MIN: u32 = 1024;
 pub(super) const ITEMS_MAX: u32 = 1 << 30;
 /// The maximum factor by which a dispatch may exceed the last measured one.
 const GROWTH_MAX: u64 = 4;
+
+pub(super) fn target_duration() -> Duration {
+    if rules().is_gentle { GENTLE_DURATION } else { TARGET_DURATION }
+}
+
+/// Returns the most dispatches in flight: one runs while the next is queued and the previous one is read back.
+pub(super) fn in_flight_max() -> usize {
+    if rules().is_gentle { 1 } else { 3 }
+}
 
 /// The size of the next dispatch of one kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +64,7 @@ impl Pace {
         if items < self.items / 2 {
             return;
         }
-        let target = u128::from(items) * TARGET_DURATION.as_nanos() / elapsed.as_nanos().max(1);
+        let target = u128::from(items) * target_duration().as_nanos() / elapsed.as_nanos().max(1);
         let items_max = (u64::from(items) * growth_max).min(u64::from(ITEMS_MAX));
         let target = u64::try_from(target)
             .unwrap_or(u64::MAX)

@@ -11,7 +11,7 @@ use super::{
 };
 
 /// The multiplier of the chains. It is odd, so that no chain decays to zero.
-pub(super) const MULTIPLIER: u32 = 0x9e37_79b1;
+const MULTIPLIER: u32 = 0x9e37_79b1;
 /// The additions and multiplications that one invocation performs per round.
 const OPERATIONS_PER_ROUND: u64 = 32;
 /// The minimum duration of a timed dispatch, so that the launch overhead is negligible.
@@ -30,7 +30,7 @@ impl GpuEngine {
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
     pub fn measure_integer_peak(&self) -> Result<IntegerPeak, GpuError> {
-        let result = measure(&self.device);
+        let result = check_known_answers(&self.device).and_then(|()| measure(&self.device));
         result.map_err(|error| self.device.fail(error))
     }
 }
@@ -72,10 +72,22 @@ pub fn multiplications_per_long_product(variant: Variant, words: usize) -> f64 {
         Variant::Native => 1,
     };
     let points = (2 * words).next_power_of_two();
-    // Three transforms modulo each of three primes. Four levels on 16 points take 29 products by Shoup's method and 19
-    // by Montgomery's.
+    // Three transforms modulo each of three primes. With their share of the twists, four levels on 16 points take about
+    // 28 products by Shoup's method and 6 by Montgomery's.
     let steps = 9 * points * points.ilog2() as usize / 64;
-    (steps * (29 * (2 + high) + 19 * (2 + 2 * high))) as f64
+    (steps * (28 * (2 + high) + 6 * (2 + 2 * high))) as f64
+}
+
+fn check_known_answers(device: &Device) -> Result<(), GpuError> {
+    let expected = (0..130).map(|id| integer_peak(id, 5, MULTIPLIER));
+    if expected.eq(on_gpu(device, 5, MULTIPLIER, 130)?) {
+        return Ok(());
+    }
+    Err(GpuError::WrongAnswer {
+        device: device.name().to_owned(),
+        kernel: Shader::IntegerPeak.name(),
+        difference: "its results differ from the CPU reference".to_owned(),
+    })
 }
 
 fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {
@@ -102,12 +114,7 @@ fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {
 }
 
 /// Runs the kernel for the invocations `0..invocations`.
-pub(super) fn on_gpu(
-    device: &Device,
-    rounds: u32,
-    multiplier: u32,
-    invocations: u32,
-) -> Result<Vec<u32>, GpuError> {
+fn on_gpu(device: &Device, rounds: u32, multiplier: u32, invocations: u32) -> Result<Vec<u32>, GpuError> {
     let kernel = KernelKey { shader: Shader::IntegerPeak, constants: Constants::None };
     let input = [rounds.to_le_bytes(), multiplier.to_le_bytes()].concat();
     let workgroups = invocations.div_ceil(WORKGROUP_INVOCATIONS);
@@ -115,7 +122,7 @@ pub(super) fn on_gpu(
 }
 
 /// The CPU reference of the kernel for invocation `id`.
-pub(super) fn integer_peak(id: u32, rounds: u32, multiplier: u32) -> u32 {
+fn integer_peak(id: u32, rounds: u32, multiplier: u32) -> u32 {
     let lane = |lane: u32| {
         let seed = id.wrapping_add(lane);
         let mut chains: [u32; 4] =

@@ -5,13 +5,7 @@
 //! in order, so the split does not affect the residues. The CPU evaluates expressions that exceed the kernel's
 //! limits. It also computes some random residues and pieces of each dispatch, and compares them.
 
-use std::{
-    collections::VecDeque,
-    ops::Range,
-    slice,
-    sync::PoisonError,
-    time::{Duration, Instant},
-};
+use std::{collections::VecDeque, ops::Range, slice, sync::PoisonError, time::Duration};
 
 use arithmetic::{
     control::Control,
@@ -26,14 +20,13 @@ use super::{
     GpuEngine,
     device::{PendingDispatch, WORKGROUPS_MIN},
     fault::GpuError,
+    gentle::Stopwatch,
     kernel::{Constants, KernelKey, SeriesConstants},
-    pace::{ITEMS_MAX, Pace},
+    pace::{ITEMS_MAX, Pace, in_flight_max},
     receipt::WORK_TURNS_MAX,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// The maximum number of dispatches in flight.
-const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups to fill before an invocation takes more terms. Enough for the largest GPU.
 const WORKGROUPS_TARGET: u32 = 4096;
 /// The minimum number of terms that amortizes an invocation's setup.
@@ -87,12 +80,12 @@ impl GpuEngine {
             gpu_indices.iter().filter_map(|number| expressions.get(*number)).collect();
         let mut next = BlockStart { expression: 0, modulus: 0 };
         let mut in_flight: VecDeque<(ExpressionBlock, PendingDispatch)> = VecDeque::new();
-        let mut last_completion = Instant::now();
+        let mut last_completion = Stopwatch::start();
         while (next.expression < gpu_expressions.len() && !moduli.is_empty()) || !in_flight.is_empty() {
             control.check()?;
-            if next.expression < gpu_expressions.len() && in_flight.len() < IN_FLIGHT_MAX {
+            if next.expression < gpu_expressions.len() && in_flight.len() < in_flight_max() {
                 if in_flight.is_empty() {
-                    last_completion = Instant::now();
+                    last_completion = Stopwatch::start();
                 }
                 let block = ExpressionBlock::next(
                     &gpu_expressions,
@@ -107,7 +100,7 @@ impl GpuEngine {
                 let words = self.device.read_output(pending)?;
                 let elapsed = last_completion.elapsed();
                 self.record_residue_dispatch(|paces| &mut paces.expressions, block.products, elapsed);
-                last_completion = Instant::now();
+                last_completion = Stopwatch::start();
                 let (found, _) = words.as_chunks::<2>();
                 self.sampler.check(elapsed, found.len(), |position| {
                     let expression = gpu_expressions[block.expressions.start + position / block.moduli.len()];
@@ -181,12 +174,12 @@ impl GpuEngine {
         let mut sums = vec![RangeResidues::EMPTY; moduli.len()];
         let mut in_flight: VecDeque<(SeriesDispatch, PendingDispatch)> = VecDeque::new();
         let mut next = segment.start;
-        let mut last_completion = Instant::now();
+        let mut last_completion = Stopwatch::start();
         while next < segment.end || !in_flight.is_empty() {
             control.check()?;
-            if next < segment.end && in_flight.len() < IN_FLIGHT_MAX {
+            if next < segment.end && in_flight.len() < in_flight_max() {
                 if in_flight.is_empty() {
-                    last_completion = Instant::now();
+                    last_completion = Stopwatch::start();
                 }
                 let items = self.residue_pace(|paces| paces.series).items();
                 let dispatch = SeriesDispatch::new(
@@ -202,7 +195,7 @@ impl GpuEngine {
                 let words = self.device.read_output(pending)?;
                 let elapsed = last_completion.elapsed();
                 self.record_residue_dispatch(|paces| &mut paces.series, dispatch.items(), elapsed);
-                last_completion = Instant::now();
+                last_completion = Stopwatch::start();
                 let (found, _) = words.as_chunks::<SUM_WORDS>();
                 self.sampler.check(elapsed, found.len(), |position| {
                     let modulus = moduli[position / dispatch.pieces as usize];

@@ -18,10 +18,10 @@ use super::{
 
 /// Each comes with its first point. A driver compiles several short kernels sooner than a long one.
 const SUMS: [(&str, i128); 5] = [
-    // Arguments of 32 bits, and lists of factors.
+    // Arguments of 32 bits.
     (
         "sum(n in 2^21..=2^22: let a = n * 2654435761 % (2^32 - 1) + 1: \
-         gcd(a, n) + powmod(n, a, a) + fib(n) % a + if(is_prime(a), a // n, totient(3*n)))",
+         gcd(a, n) + powmod(n, a, a) + fib(n) % a + if(is_prime(a), a // n, totient(a % 9999 + 1)))",
         1 << 21,
     ),
     // Negative arguments, and ones of 64 and of up to 256 bits.
@@ -38,7 +38,10 @@ const SUMS: [(&str, i128); 5] = [
     // A refilled loop.
     ("sum(n in 2..=2^22: steps(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)))", 2),
 ];
-const POINTS: u32 = 330;
+const FACTORS_SUM: (&str, i128) = ("sum(n in 2^21..=2^22: totient(3*n))", 1 << 21);
+/// They make two full pieces, of which a sieve derives the second, and a short one.
+const POINTS: u32 = 650;
+const INVOCATION_POINTS: u32 = 5;
 /// It is false near the end of its range.
 const RANGE_BODY: &str = "n^5 % 30 == n % 30 and n != 60";
 
@@ -77,13 +80,20 @@ impl GpuEngine {
         }
     }
 
+    pub(super) fn check_factor_lists(&self) -> Result<(), GpuError> {
+        self.check_sum(FACTORS_SUM.0, FACTORS_SUM.1)
+    }
+
     fn check_sum(&self, statement: &str, first: i128) -> Result<(), GpuError> {
         let task = task(statement);
         let expected = scan::scan_block_exactly(&task, task.first..=task.last, 0, &Control::default())?;
         let routine =
             widest_routine(&task).ok_or_else(|| self.wrong_sum(format!("`{statement}` has no routine")))?;
-        let reports =
-            self.run_long_pieces(&routine, &[PointRun { outer: Vec::new(), first, length: POINTS }])?;
+        let reports = self.run_in_pieces(
+            &routine,
+            &[PointRun { outer: Vec::new(), first, length: POINTS }],
+            INVOCATION_POINTS,
+        )?;
         if let [PointRunReport::Settled(totals)] = &reports[..]
             && totals.checksum == u128::from(expected.checksum)
             && totals.value.as_ref().map(|sum| (*sum < 0, sum.to_digits(rug::integer::Order::Lsf)))
@@ -110,7 +120,8 @@ mod tests {
             let routine = widest_routine(&task(statement)).expect("a routine");
             ScanShader::generate(&routine, Variant::Base).expect("a shader").source().to_owned()
         };
-        let sources = SUMS.map(source).concat();
+        assert!(!SUMS.map(source).concat().contains("atomicExchange"), "only one family may depend on it");
+        let sources = SUMS.map(source).concat() + &source(FACTORS_SUM);
         let templates = [
             include_str!("../../../../shaders/scan/division.wgsl"),
             include_str!("../../../../shaders/scan/double_division.wgsl"),

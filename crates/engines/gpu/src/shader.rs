@@ -7,7 +7,7 @@
 use std::fmt;
 
 /// The implementation of 64-bit words in a kernel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Variant {
     /// Pairs of 32-bit limbs, which need only baseline WebGPU.
     Base,
@@ -53,7 +53,9 @@ pub enum Shader {
     WordArithmetic,
     /// A pass of the forward transforms of long integers.
     LongForward,
-    /// A pass of the inverse transforms. The first also multiplies point by point.
+    /// The last forward pass, the products point by point, and the first inverse pass.
+    LongConvolution,
+    /// A later pass of the inverse transforms.
     LongInverse,
     /// Reconstructs a product's words from its residues modulo three primes.
     LongProduct,
@@ -74,12 +76,13 @@ pub enum Shader {
 }
 
 impl Shader {
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::DigitExtraction,
         Self::Residues,
         Self::SeriesResidues,
         Self::WordArithmetic,
         Self::LongForward,
+        Self::LongConvolution,
         Self::LongInverse,
         Self::LongProduct,
         Self::LongShortProduct,
@@ -99,6 +102,7 @@ impl Shader {
             Self::SeriesResidues => "series_residues",
             Self::WordArithmetic => "word_arithmetic",
             Self::LongForward => "long_forward",
+            Self::LongConvolution => "long_convolution",
             Self::LongInverse => "long_inverse",
             Self::LongProduct => "long_product",
             Self::LongShortProduct => "long_short_product",
@@ -113,7 +117,11 @@ impl Shader {
 
     /// Returns the size of a workgroup.
     pub fn invocations(self) -> u32 {
-        if matches!(self, Self::LongForward | Self::LongInverse) { 256 } else { WORKGROUP_INVOCATIONS }
+        if matches!(self, Self::LongForward | Self::LongConvolution | Self::LongInverse) {
+            256
+        } else {
+            WORKGROUP_INVOCATIONS
+        }
     }
 
     /// Returns the complete WGSL source, with includes expanded.
@@ -124,6 +132,7 @@ impl Shader {
             Self::SeriesResidues => include_str!("../../../../shaders/series_residues.wgsl"),
             Self::WordArithmetic => include_str!("../../../../shaders/word_arithmetic.wgsl"),
             Self::LongForward => include_str!("../../../../shaders/long_forward.wgsl"),
+            Self::LongConvolution => include_str!("../../../../shaders/long_convolution.wgsl"),
             Self::LongInverse => include_str!("../../../../shaders/long_inverse.wgsl"),
             Self::LongProduct => include_str!("../../../../shaders/long_product.wgsl"),
             Self::LongShortProduct => include_str!("../../../../shaders/long_short_product.wgsl"),
@@ -154,6 +163,8 @@ pub(super) fn shared(name: &str, variant: Variant) -> Option<&'static str> {
         ("long/work.wgsl", _) => include_str!("../../../../shaders/long/work.wgsl"),
         ("long/field.wgsl", _) => include_str!("../../../../shaders/long/field.wgsl"),
         ("long/transform.wgsl", _) => include_str!("../../../../shaders/long/transform.wgsl"),
+        ("long/forward.wgsl", _) => include_str!("../../../../shaders/long/forward.wgsl"),
+        ("long/inverse.wgsl", _) => include_str!("../../../../shaders/long/inverse.wgsl"),
         ("long/blocks.wgsl", _) => include_str!("../../../../shaders/long/blocks.wgsl"),
         ("long/carries.wgsl", _) => include_str!("../../../../shaders/long/carries.wgsl"),
         _ => return None,

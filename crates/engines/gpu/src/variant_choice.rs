@@ -31,7 +31,8 @@ const GAIN_MIN: f64 = 1.05;
 /// Sorts `engines` from the fastest to the slowest. An engine that fails is out of service, and comes last.
 ///
 /// # Errors
-/// Returns [`GpuError::SlowCompiler`], after which no other kernel should be compiled.
+/// Returns [`GpuError::Stalled`], since dropping that engine would hang too, and [`GpuError::OutOfMemory`], which says
+/// nothing about a variant.
 pub(super) fn fastest_first(engines: Vec<GpuEngine>) -> Result<Vec<GpuEngine>, GpuError> {
     if engines.len() < 2 {
         return Ok(engines);
@@ -42,7 +43,9 @@ pub(super) fn fastest_first(engines: Vec<GpuEngine>) -> Result<Vec<GpuEngine>, G
         for (engine, timers) in &mut timed {
             for timer in timers {
                 match timer.run(engine).map_err(|error| engine.device.fail(error)) {
-                    Err(error @ GpuError::SlowCompiler { .. }) => return Err(error),
+                    Err(error @ (GpuError::Stalled { .. } | GpuError::OutOfMemory { .. })) => {
+                        return Err(error);
+                    }
                     Err(_) => timer.term_time_s = f64::INFINITY,
                     Ok(()) => {}
                 }

@@ -33,6 +33,7 @@ pub mod worker_args;
 pub use address::{Address, AddressError, parse_address};
 pub use certificates::{IncompleteTlsArgs, TlsArgs};
 pub use command_groups::CommandGroup;
+pub use logging::log_flags;
 pub use name::{host_name, parse_name};
 pub use signal::{Signal, detached, detached_after_drain, interrupted, interrupted_again, next_signal};
 pub use start::{ExecutableInfo, run};

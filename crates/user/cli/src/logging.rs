@@ -2,7 +2,7 @@
 
 mod history;
 
-use std::io::IsTerminal;
+use std::{io::IsTerminal, sync::OnceLock};
 
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
@@ -89,7 +89,16 @@ fn env_filter(filter: &str) -> EnvFilter {
     EnvFilter::new(format!("openraft=off,quinn_udp=off,{}", history::with_moved_modules(filter)))
 }
 
+static FLAGS: OnceLock<Vec<String>> = OnceLock::new();
+
+/// Returns the flags with which a child process logs as this one does.
+pub fn log_flags() -> &'static [String] {
+    FLAGS.get().map_or(&[], Vec::as_slice)
+}
+
 pub(crate) fn start(filter: &str, format: LogFormat) {
+    let format_name = if format == LogFormat::Json { "json" } else { "human" };
+    FLAGS.get_or_init(|| vec![format!("--log={filter}"), format!("--log-format={format_name}")]);
     let filter = env_filter(filter);
     let logs = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     // If standard error is closed, reporting that error would panic the logging thread.

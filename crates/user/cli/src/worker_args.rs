@@ -77,13 +77,53 @@ pub struct WorkerArgs {
     pub misbehave: Option<Misbehaviour>,
 }
 
-// The commands with an embedded cluster take this setting too.
+// The commands with an embedded cluster take these settings too.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct GpuPreferenceArgs {
     /// Give the GPUs every task that they can compute, even if the CPU is faster. This applies to a worker
     /// with --gpu, and to an embedded cluster
     #[arg(long, env = "QUORATE_PREFER_GPU")]
     pub prefer_gpu: bool,
+    #[command(flatten)]
+    pub driving: GpuDrivingArgs,
+}
+
+// So do `worker compute` and `worker gpus`.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct GpuDrivingArgs {
+    /// Keep the desktop usable: give the GPUs their work in short dispatches, with a pause after each. They
+    /// then compute at most half as fast
+    #[arg(long, env = "QUORATE_GENTLE_GPU")]
+    pub gentle_gpu: bool,
+    /// How long a GPU's driver may take to answer. After that it counts as hung, and its process is ended
+    #[arg(long, env = "QUORATE_GPU_TIMEOUT", default_value = GPU_TIMEOUT_DEFAULT, value_name = "DURATION", value_parser = parse_gpu_timeout)]
+    pub gpu_timeout: Duration,
+}
+
+/// A dispatch takes a tenth of a second, but a software adapter may share its cores with other work.
+const GPU_TIMEOUT_DEFAULT: &str = "2m";
+
+fn parse_gpu_timeout(text: &str) -> Result<Duration, String> {
+    let timeout = humantime::parse_duration(text).map_err(|error| error.to_string())?;
+    let is_in_range = (Duration::from_secs(1)..=Duration::from_hours(24)).contains(&timeout);
+    if is_in_range { Ok(timeout) } else { Err("it must be from 1s to 24h".to_owned()) }
+}
+
+impl Default for GpuDrivingArgs {
+    fn default() -> Self {
+        Self {
+            gentle_gpu: false,
+            gpu_timeout: parse_gpu_timeout(GPU_TIMEOUT_DEFAULT).expect("a valid default"),
+        }
+    }
+}
+
+impl GpuDrivingArgs {
+    /// Returns the flags that give `worker` these settings.
+    pub fn flags(self) -> impl Iterator<Item = String> {
+        let timeout = format!("--gpu-timeout={}", humantime::format_duration(self.gpu_timeout));
+        self.gentle_gpu.then(|| "--gentle-gpu".to_owned()).into_iter().chain([timeout])
+    }
 }
 
 fn declared() -> Command {

@@ -1,13 +1,11 @@
-//! `worker bench`: measures each kernel of the table in [`kernels`] on each engine.
+//! `worker bench`: measures each kernel of the table in [`KERNELS`] on each engine.
 //!
 //! Rates are measured on whole tasks, including the overhead around the kernel. They are compared with the
 //! adapter's peak integer rate, to show how well a kernel uses it.
 //!
-//! A call into a driver cannot be interrupted, so the measurements run on a second thread. The first thread
+//! A measurement may take long, so the measurements run on a second thread. The first thread
 //! collects the results until a deadline, prints them, and lists the unfinished measurements.
 
-pub(crate) mod kernels;
-pub(crate) mod measure;
 pub(crate) mod report;
 
 use std::{
@@ -17,21 +15,28 @@ use std::{
     time::{Duration, Instant},
 };
 
+use cli::worker_args::GpuDrivingArgs;
 use compute::engine::cpu_name;
-use gpu::{GpuAdapter, GpuChoice, GpuEngine, GpuError};
+use gpu::{GpuChoice, KernelFamily, Variant};
 use worker::config;
 
-use self::{
-    kernels::{KERNELS, KernelRate},
-    measure::{MeasureError, MeasuredEngine},
-    report::{EngineRates, KernelRates},
+use self::report::{EngineRates, KernelRates};
+use crate::{
+    arguments::WorkerBenchArguments,
+    gpus::{
+        failure::{CardFailure, FailureCause},
+        listing::ListedAdapter,
+        protocol::{CardReply, CardRequest},
+        single_use,
+    },
+    rates::{
+        kernels::{KERNELS, KernelRate},
+        measure::{MeasureError, MeasuredEngine},
+    },
 };
-use crate::{arguments::WorkerBenchArguments, gpus::CardLoan};
 
 /// The time after which `worker bench` stops measuring. It promises to end within eight minutes.
 const BENCH_TIME_MAX: Duration = Duration::from_secs(450);
-/// The stack size of the measuring thread. Equal to that of a typical main thread, because it calls drivers.
-const STACK_BYTES: usize = 8 * 1024 * 1024;
 
 /// A message from the measuring thread. Results belong to the first engine that has kernels left.
 enum BenchEvent {
@@ -49,7 +54,7 @@ pub(crate) fn run(arguments: &WorkerBenchArguments) -> Result<ExitCode, MeasureE
     let after = arguments.after;
     let choices = arguments.gpu.clone();
     let (sender, events) = mpsc::sync_channel(1);
-    let measuring = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
+    let measuring = thread::Builder::new().spawn(move || {
         // The receiver is gone after the deadline.
         let send = |event| drop(sender.send(event));
         send(BenchEvent::Ended(measure_all(threads, after, &choices, &send)));
@@ -57,9 +62,6 @@ pub(crate) fn run(arguments: &WorkerBenchArguments) -> Result<ExitCode, MeasureE
     measuring.map_err(MeasureError::Spawn)?;
     let report = collect(threads, &events, BENCH_TIME_MAX)?;
     println!("{}", if arguments.json { report.json(after).to_string() } else { report.text(after) });
-    if report.stopped.is_some() {
-        gpu::exit_without_drivers(0);
-    }
     Ok(ExitCode::SUCCESS)
 }
 
@@ -80,28 +82,51 @@ fn measure_all(
     }
     let adapters = select_adapters(choices)?;
     let engines = || {
-        adapters.iter().flat_map(|adapter| adapter.variants().iter().map(move |variant| (adapter, *variant)))
+        adapters.iter().flat_map(|adapter| adapter.variants.iter().map(move |variant| (adapter, *variant)))
     };
-    let listed =
-        engines().map(|(adapter, variant)| EngineRates::new(adapter.device_name(), variant.to_string()));
+    let listed = engines()
+        .map(|(adapter, variant)| EngineRates::new(adapter.device_name.clone(), variant.to_string()));
     send(BenchEvent::GpusListed(listed.collect()));
-    for (adapter, variant) in engines() {
-        let engine = GpuEngine::open_variant(adapter, variant)?;
-        send(BenchEvent::Peak(engine.measure_integer_peak()?.operations_per_s));
-        run_kernels(MeasuredEngine::Gpu(&CardLoan::for_measuring(engine, adapter)))?;
+    Ok(engines().try_for_each(|(adapter, variant)| measure_card(adapter, variant, after, send))?)
+}
+
+fn measure_card(
+    adapter: &ListedAdapter,
+    variant: Variant,
+    after: u64,
+    send: &impl Fn(BenchEvent),
+) -> Result<(), CardFailure> {
+    let card = single_use::open(adapter, GpuDrivingArgs::default())?;
+    // Decimals check themselves, and a card whose limits are too low for them has its other rates.
+    for family in [KernelFamily::HexDigits, KernelFamily::Ranges, KernelFamily::Audits] {
+        card.ask(&CardRequest::Admit(family, variant))?;
+    }
+    let kernels = (0..KERNELS.len()).map(|kernel| CardRequest::MeasureKernel { variant, kernel, after });
+    for request in [CardRequest::MeasurePeak(variant)].into_iter().chain(kernels) {
+        send(match card.ask(&request)? {
+            CardReply::Peak(peak) => BenchEvent::Peak(peak),
+            CardReply::Rates(rates) => BenchEvent::Measured(rates),
+            _ => return Err(card.unexpected()),
+        });
     }
     Ok(())
 }
 
 /// Returns the adapters to measure. Having none is an error only if a GPU was named, because the CPU can
 /// still be measured.
-fn select_adapters(choices: &[GpuChoice]) -> Result<Vec<GpuAdapter>, GpuError> {
-    if !choices.is_empty() {
-        return GpuAdapter::choose(choices);
+fn select_adapters(choices: &[GpuChoice]) -> Result<Vec<ListedAdapter>, CardFailure> {
+    if choices.is_empty() {
+        return Ok(single_use::list(&[GpuChoice::Best], GpuDrivingArgs::default())?
+            .chosen
+            .unwrap_or_default());
     }
-    match GpuAdapter::choose(&[GpuChoice::Best]) {
-        Err(GpuError::NoAdapter(_)) => Ok(Vec::new()),
-        other => other,
+    single_use::list(choices, GpuDrivingArgs::default())?.chosen
+}
+
+impl From<CardFailure> for MeasureError {
+    fn from(failure: CardFailure) -> Self {
+        let is_timeout = matches!(failure.cause, FailureCause::Hung | FailureCause::SlowCompiler);
+        Self::Card { message: failure.message, is_timeout }
     }
 }
 
@@ -127,10 +152,10 @@ fn collect(
             Ok(BenchEvent::Peak(peak)) => engines[current].peak = Some(peak),
             Ok(BenchEvent::Measured(measurements)) => engines[current].kernels.push(measurements),
             Ok(BenchEvent::Ended(Ok(()))) => break None,
-            // The driver is still busy, which would distort every later measurement.
-            Ok(BenchEvent::Ended(Err(MeasureError::Gpu(
-                error @ (GpuError::SlowCompiler { .. } | GpuError::Stalled { .. }),
-            )))) => break Some(error.to_string()),
+            // The card may still be busy, which would distort every later measurement.
+            Ok(BenchEvent::Ended(Err(MeasureError::Card { message, is_timeout: true }))) => {
+                break Some(message);
+            }
             Ok(BenchEvent::Ended(Err(error))) => return Err(error),
             Err(RecvTimeoutError::Timeout) => {
                 let limit = humantime::format_duration(limit);
@@ -144,6 +169,7 @@ fn collect(
 
 #[cfg(test)]
 mod tests {
+    use gpu::GpuError;
     use serde_json::{Value, json};
 
     use super::*;
@@ -199,7 +225,7 @@ mod tests {
     fn a_whole_benchmark_leaves_nothing_out_a_stalled_gpu_is_the_reason_and_a_lost_one_an_error() {
         let ended = |count, result: Result<(), GpuError>| {
             let mut events = measured_on_gpus(count);
-            events.push(BenchEvent::Ended(result.map_err(MeasureError::Gpu)));
+            events.push(BenchEvent::Ended(result.map_err(|error| CardFailure::from(error).into())));
             report_after(events)
         };
         assert_eq!(ended(2 * KERNELS.len(), Ok(())).expect("a report")["left_out"], json!([]));

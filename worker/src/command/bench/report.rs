@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::kernels::{FACTOR_BITS, FRACTION_BITS, KERNELS, KernelRate, RANGE_BODY, RateForm};
+use crate::rates::kernels::{FACTOR_BITS, FRACTION_BITS, KERNELS, KernelRate, RANGE_BODY, RateForm};
 
 /// One engine's results so far.
 #[derive(Default)]

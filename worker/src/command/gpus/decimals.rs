@@ -1,118 +1,141 @@
-//! Lends a card to a computation of decimals, and measures what that gains.
+//! Gives a computation of decimals the card of another process. The plan, the checks, the checkpoints and the witness stay
+//! in the worker, where no driver can touch them.
 
 use std::{
-    num::NonZeroUsize,
+    ops::Range,
     sync::Arc,
     time::{Duration, Instant},
 };
 
-use arithmetic::{control::Control, product};
-use digits::constants;
-use gpu::{EngineLoan, GpuAdapter, GpuCard, GpuEngine, GpuError};
-use worker::machine::gpus::attach_card;
+use arithmetic::card::{CardError, CardOperation, CardProgress, CardRoom, LongCard};
+use gpu::{GpuCard, KernelFamily, Variant};
+use tracing::warn;
 
-use super::slot::GpuSlot;
+use super::{
+    failure::{CardFailure, CardWork},
+    process::CardChannel,
+    protocol::{CardReply, CardRequest},
+    slot::GpuSlot,
+};
 
-/// The limbs of each factor of a first, cheap comparison.
-const FACTOR_WORDS: usize = 1 << 14;
-/// Copies and delays do not make a product this many times as slow as a core's. Such a card is measured no further.
-const PRODUCT_SLOWNESS_MAX: f64 = 16.0;
-/// The first sample only compiles the kernels. The last is the shortest task that a card gets.
-const SAMPLE_DECIMALS: [u64; 3] = [50_000, 200_000, 1_000_000];
-/// After a sample that takes the card this long, no larger one is tried.
-const SAMPLE_TIME_MAX: Duration = Duration::from_millis(200);
+pub(super) const DECIMALS: CardWork = CardWork::Tasks(KernelFamily::LongIntegers);
 
-/// A GPU for one computation.
-#[derive(Debug, Clone)]
-pub(crate) struct CardLoan {
-    pub(crate) engine: Arc<GpuEngine>,
-    adapter: GpuAdapter,
-    /// `None` for a measurement, which looks for a fault itself.
-    slot: Option<Arc<GpuSlot>>,
+#[derive(Debug)]
+pub(super) struct RemoteLongCard {
+    slot: Arc<GpuSlot>,
+    channel: CardChannel,
+    variant: Variant,
+    /// Whether the reply to [`LongCard::begin`] is still to be taken.
+    has_begun: bool,
+    /// After a cancellation or a failure, replies no longer match their requests.
+    has_stopped: bool,
+    transit_time: Duration,
 }
 
-impl EngineLoan for CardLoan {
-    fn engine(&self) -> &GpuEngine {
-        &self.engine
+impl RemoteLongCard {
+    pub(super) fn new(slot: Arc<GpuSlot>, channel: CardChannel, variant: Variant) -> Self {
+        Self { slot, channel, variant, has_begun: false, has_stopped: false, transit_time: Duration::ZERO }
     }
 
-    fn spare_bytes(&self) -> u64 {
-        self.adapter.spare_bytes()
-    }
-
-    fn report(&self, error: &GpuError) {
-        if let Some(slot) = &self.slot {
-            slot.leave_service(&self.engine, error);
-        }
-    }
-}
-
-impl CardLoan {
-    pub(super) fn from_slot(slot: &Arc<GpuSlot>) -> Self {
-        Self { engine: slot.engine(), adapter: slot.adapter(), slot: Some(Arc::clone(slot)) }
-    }
-
-    pub(crate) fn for_measuring(engine: GpuEngine, adapter: &GpuAdapter) -> Self {
-        Self { engine: Arc::new(engine), adapter: adapter.clone(), slot: None }
-    }
-
-    /// Computes decimals of pi. Returns `false` if the card left a noticeable part of the work to the CPU.
-    pub(crate) fn compute_pi(&self, decimals: u64) -> Result<bool, GpuError> {
-        let control = Control::default();
-        attach_card(&control, Box::new(GpuCard::new(self.clone())));
-        let is_whole =
-            constants::sample(decimals, &control).is_ok() && control.card_share_permille() >= Some(950);
-        self.engine.first_fault().map_or(Ok(is_whole), Err)
-    }
-
-    /// Measures how many times as fast as `threads` cores the card computes decimals.
-    #[expect(clippy::cast_precision_loss, reason = "a count of threads")]
-    pub(super) fn gain(&self, threads: NonZeroUsize) -> Result<f64, GpuError> {
-        let Ok(core) = rayon::ThreadPoolBuilder::new().num_threads(1).build() else { return Ok(0.0) };
-        Ok(core.install(|| self.gain_over_this_core())? / threads.get() as f64)
-    }
-
-    fn gain_over_this_core(&self) -> Result<f64, GpuError> {
-        let [a, b] = [1 << 40, 1 << 41].map(|seed| product::sample(FACTOR_WORDS, seed));
-        let mut on_card = Duration::MAX;
-        let mut on_core = Duration::MAX;
-        for _ in 0..3 {
-            let started = Instant::now();
-            self.engine.long_product(&a, &b)?;
-            on_card = on_card.min(started.elapsed());
-            on_core = on_core.min(processor_time(|| product::multiply_on_cpu(&a, &b)));
-        }
-        if on_card.div_duration_f64(on_core) > PRODUCT_SLOWNESS_MAX {
-            return Ok(on_core.div_duration_f64(on_card));
-        }
-        for decimals in SAMPLE_DECIMALS {
-            let started = Instant::now();
-            if !self.compute_pi(decimals)? {
-                return Ok(0.0);
-            }
-            on_card = started.elapsed();
-            on_core = processor_time(|| constants::sample(decimals, &Control::default()));
-            if on_card > SAMPLE_TIME_MAX && decimals > SAMPLE_DECIMALS[0] {
-                break;
+    fn send(&self, operations: &[CardOperation], reads: &[Range<u32>]) {
+        let mut written = Vec::new();
+        let mut without_words = Vec::new();
+        for operation in operations {
+            if let CardOperation::Write { address, words } = operation {
+                written.push(&words[..]);
+                without_words.push(CardOperation::Write { address: *address, words: Vec::new() });
+            } else {
+                without_words.push(operation.clone());
             }
         }
-        Ok(on_core.div_duration_f64(on_card))
+        self.channel
+            .send(&CardRequest::Operate { operations: without_words, reads: reads.to_vec() }, &written);
+    }
+
+    fn receive(&mut self, reads: &[Range<u32>], progress: CardProgress<'_>) -> Option<Vec<Vec<u32>>> {
+        let started = Instant::now();
+        let reply = self.channel.wait(|reached| progress(reached.permille.min(1000).into())).ok()??;
+        let CardReply::Operated(elapsed) = reply.body else { return None };
+        if !reply.attached.iter().map(Vec::len).eq(reads.iter().map(Range::len)) {
+            self.channel.unexpected();
+            return None;
+        }
+        self.transit_time += started.elapsed().saturating_sub(elapsed);
+        Some(reply.attached)
+    }
+
+    /// Returns whether the operations that were begun have succeeded.
+    fn finish_begun(&mut self, progress: CardProgress<'_>) -> bool {
+        !std::mem::take(&mut self.has_begun) || self.receive(&[], progress).is_some()
+    }
+
+    fn reservation(&self, product_words: u64) -> CardRequest {
+        CardRequest::Reserve { variant: self.variant, product_words }
     }
 }
 
-/// Returns the time that this thread spends in `work`. The cores may be busy with tasks meanwhile.
-#[cfg(target_os = "linux")]
-fn processor_time<T>(work: impl FnOnce() -> T) -> Duration {
-    use rustix::time::{ClockId, clock_gettime};
+impl LongCard for RemoteLongCard {
+    fn reserve(&mut self, product_words: u64) -> CardRoom {
+        if !self.has_stopped
+            && self.finish_begun(&|_| true)
+            && let Ok(CardReply::Room(room)) = self.channel.ask(&self.reservation(product_words))
+        {
+            return room;
+        }
+        self.has_stopped = true;
+        CardRoom::default()
+    }
 
-    let started = clock_gettime(ClockId::ThreadCPUTime);
-    std::hint::black_box(work());
-    (clock_gettime(ClockId::ThreadCPUTime) - started).try_into().unwrap_or_default()
+    fn begin(&mut self, operations: &[CardOperation]) -> bool {
+        if self.has_begun || self.has_stopped {
+            return false;
+        }
+        self.send(operations, &[]);
+        self.has_begun = true;
+        true
+    }
+
+    fn run(
+        &mut self,
+        operations: &[CardOperation],
+        reads: &[Range<u32>],
+        progress: CardProgress<'_>,
+    ) -> Result<Vec<Vec<u32>>, CardError> {
+        if !self.has_stopped && progress(0) {
+            self.send(operations, reads);
+            if self.finish_begun(progress)
+                && let Some(read) = self.receive(reads, progress)
+            {
+                return Ok(read);
+            }
+        }
+        self.has_stopped = true;
+        Err(CardError::Stopped)
+    }
+
+    fn transit_time(&self) -> Duration {
+        self.transit_time
+    }
+
+    fn warn(&mut self) {
+        let device = self.channel.process.device();
+        warn!(device, "a GPU's result failed its check modulo a prime, and is computed again");
+    }
+
+    fn reject(&mut self) {
+        let failure = CardFailure::from(GpuCard::rejection(self.channel.process.device()));
+        self.has_stopped = true;
+        // The process may have ended already.
+        self.slot.leave_service(&failure);
+        self.channel.process.reject(failure);
+    }
 }
 
-#[cfg(not(target_os = "linux"))]
-fn processor_time<T>(work: impl FnOnce() -> T) -> Duration {
-    let started = Instant::now();
-    std::hint::black_box(work());
-    started.elapsed()
+impl Drop for RemoteLongCard {
+    fn drop(&mut self) {
+        if !self.has_stopped {
+            self.slot.note_success(&DECIMALS);
+        }
+        self.channel.send(&self.reservation(0), &[]);
+    }
 }

@@ -1,240 +1,383 @@
-//! Takes one GPU out of service when it fails, and brings it back.
+//! Keeps one card in service: starts its process, admits each family of kernels, and starts it again after a failure.
 //!
-//! A lost GPU is reopened with backoff, and must pass its known-answer tests again. A GPU that computed a wrong result is
-//! never reopened.
+//! A family must pass its known-answer tests in each process. A card that computed a wrong result never returns.
 
 use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    collections::BTreeMap,
+    num::NonZeroUsize,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    thread,
     time::{Duration, Instant},
 };
 
-use gpu::{GpuAdapter, GpuEngine, GpuError};
-use tokio::sync::{Notify, watch};
-use tracing::{info, warn};
-use transport::task;
-use wire::unit::UnitIdentity;
+use cli::worker_args::GpuDrivingArgs;
+use gpu::{KernelFamily, Variant};
+use job::drill::MachineFault;
+use tokio::sync::watch;
+use tracing::{debug, info, warn};
 use worker::machine::gpus::ServingCard;
 
-/// A GPU that fails after this many reopenings stays out of service.
-const REOPENINGS_MAX: u32 = 5;
-/// Earlier reopenings no longer count once a GPU has been in service this long.
-const FORGET_AFTER: Duration = Duration::from_hours(1);
-/// The delay before the first reopening. Each later delay is [`BACKOFF_FACTOR`] times as long.
-const FIRST_REOPEN_DELAY: Duration = Duration::from_secs(1);
-/// With this factor, the last delay is just over four minutes.
-const BACKOFF_FACTOR: u32 = 4;
+use super::{
+    failure::{CardFailure, CardWork, FailureCause, FailureMemory, UnfinishedWork},
+    listing::ListedAdapter,
+    process::{CardChannel, CardProcess},
+    protocol::{CardReply, CardRequest, CardSelection},
+};
 
-/// A GPU that has passed its known-answer tests.
-#[derive(Debug)]
-pub(super) struct OpenedGpu {
-    pub(super) engine: Arc<GpuEngine>,
-    /// See [`ServingCard::decimals_gain`].
-    pub(super) decimals_gain: f64,
+/// The delay before the first reopening. Each later one is twice as long, up to [`REOPEN_DELAY_MAX`].
+pub(super) const FIRST_REOPEN_DELAY: Duration = Duration::from_secs(1);
+pub(super) const REOPEN_DELAY_MAX: Duration = Duration::from_secs(32);
+/// Earlier reopenings no longer count once a card has been in service this long.
+const FORGET_AFTER: Duration = Duration::from_hours(1);
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct GpuOptions {
+    pub(crate) driving: GpuDrivingArgs,
+    pub(crate) drill: Option<MachineFault>,
+    /// `None` stands for all cores.
+    pub(crate) threads: Option<NonZeroUsize>,
+    /// Whether a card that fails is opened again. A command that measures a card reports the failure instead.
+    pub(crate) reopens: bool,
 }
 
-/// One GPU, in service or not.
 #[derive(Debug)]
-pub(super) struct GpuSlot {
-    pub(super) identity: UnitIdentity,
-    /// The name of this card, which tells it from identical ones.
-    device: String,
-    /// The name of its model, which ballots give as their device.
-    model: String,
-    state: Mutex<GpuSlotState>,
-    /// Locked while a stale engine is replaced.
-    renewal: Mutex<()>,
-    /// Wakes [`GpuSlot::keep_in_service`].
-    failure: Notify,
+pub(crate) struct GpuSlot {
+    pub(super) adapter: ListedAdapter,
+    options: GpuOptions,
+    /// It is never locked while the card's process is waited for.
+    state: Mutex<SlotState>,
+    /// Locked while the main channel is in use.
+    preparing: Mutex<()>,
     changes: watch::Sender<()>,
 }
 
-#[derive(Debug)]
-struct GpuSlotState {
-    /// Replaced when the GPU is reopened after a failure.
-    opened: OpenedGpu,
-    /// Replaced with the engine.
-    adapter: GpuAdapter,
-    /// Whether the GPU has computed a wrong result.
-    is_wrong: bool,
-    /// Whether the engine has kernels that were compiled before a quarantine.
-    is_stale: bool,
-    /// `None` once a failure of the engine is reported.
+#[derive(Debug, Default)]
+struct SlotState {
+    process: Option<Arc<CardProcess>>,
+    failed_process: Option<Arc<CardProcess>>,
+    /// The families that have passed their tests in `process`.
+    admitted: BTreeMap<KernelFamily, Variant>,
+    /// The fastest first. Empty until they are timed.
+    variants: Vec<Variant>,
+    failures: FailureMemory,
     serves_since: Option<Instant>,
     reopenings: Reopenings,
-    /// The delay before reopening. Set only if the GPU has failed and may recover.
-    reopen_delay: Option<Duration>,
+    is_wrong: bool,
+    /// Whether a quarantine has ended the last process.
+    is_stale: bool,
 }
 
-/// The number of recent attempts to reopen a GPU.
+/// The number of recent attempts to reopen a card.
 #[derive(Debug, Default)]
 struct Reopenings(u32);
 
 impl Reopenings {
-    /// Counts a failure after the GPU has `served` so long. Returns the delay before reopening it, or `None` if it stays
-    /// out of service.
-    fn delay_after(&mut self, error: &GpuError, served: Duration) -> Option<Duration> {
+    /// Counts a failure after the card has `served` so long, and returns the delay before reopening it.
+    fn delay_after(&mut self, served: Duration) -> Duration {
         let earlier = if served < FORGET_AFTER { self.0 } else { 0 };
-        self.0 = earlier + 1;
-        let may_return = error.is_transient() && earlier < REOPENINGS_MAX;
-        may_return.then(|| FIRST_REOPEN_DELAY * BACKOFF_FACTOR.pow(earlier))
+        self.0 = earlier.saturating_add(1);
+        REOPEN_DELAY_MAX.min(FIRST_REOPEN_DELAY * 2_u32.saturating_pow(earlier))
     }
 }
 
-pub(super) fn is_wrong_result(error: &GpuError) -> bool {
-    matches!(error, GpuError::Mismatch { .. } | GpuError::WrongAnswer { .. })
+/// A process in which a family has passed its tests.
+#[derive(Debug)]
+pub(crate) struct AdmittedKernels {
+    process: Arc<CardProcess>,
+    pub(crate) variant: Variant,
+}
+
+impl AdmittedKernels {
+    pub(crate) fn channel(&self, family: KernelFamily) -> CardChannel {
+        self.process.channel(CardWork::Tasks(family))
+    }
+}
+
+impl SlotState {
+    fn admitted(&self, family: KernelFamily) -> Option<AdmittedKernels> {
+        Some(AdmittedKernels { process: self.process.clone()?, variant: *self.admitted.get(&family)? })
+    }
+
+    fn bars(&self, work: &CardWork) -> bool {
+        self.failures.bar(work, Instant::now()).is_some()
+    }
+
+    fn runs(&self, process: &CardProcess) -> bool {
+        self.process.as_deref().is_some_and(|own| std::ptr::eq(own, process))
+    }
+
+    fn take_process(&mut self) -> Option<Arc<CardProcess>> {
+        self.admitted.clear();
+        self.process.take()
+    }
+
+    /// Returns what must succeed next before the family is admitted, or `None` if all its variants are barred.
+    fn next_preparation(&self, family: KernelFamily, offered: &[Variant]) -> Option<CardWork> {
+        if self.variants.is_empty() && !self.bars(&CardWork::Ranking) {
+            return Some(CardWork::Ranking);
+        }
+        let unranked = Variant::ALL.iter().filter(|variant| offered.contains(variant));
+        let mut admissions =
+            self.variants.iter().chain(unranked).map(|variant| CardWork::Admission(family, *variant));
+        admissions.find(|work| !self.bars(work))
+    }
 }
 
 impl GpuSlot {
-    pub(super) fn new(adapter: &GpuAdapter, opened: OpenedGpu, changes: watch::Sender<()>) -> Arc<Self> {
-        let state = Mutex::new(GpuSlotState {
-            opened,
-            adapter: adapter.clone(),
-            is_wrong: false,
-            is_stale: false,
-            serves_since: Some(Instant::now()),
-            reopenings: Reopenings::default(),
-            reopen_delay: None,
-        });
-        Arc::new(Self {
-            identity: adapter.unit_identity(),
-            device: adapter.device_name(),
-            model: adapter.model_name(),
-            state,
-            renewal: Mutex::default(),
-            failure: Notify::new(),
-            changes,
-        })
+    pub(crate) fn new(adapter: ListedAdapter, options: GpuOptions, changes: watch::Sender<()>) -> Arc<Self> {
+        Arc::new(Self { adapter, options, state: Mutex::default(), preparing: Mutex::default(), changes })
     }
 
-    fn state(&self) -> MutexGuard<'_, GpuSlotState> {
+    fn state(&self) -> MutexGuard<'_, SlotState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn engine(&self) -> Arc<GpuEngine> {
-        Arc::clone(&self.state().opened.engine)
-    }
-
-    pub(super) fn adapter(&self) -> GpuAdapter {
-        self.state().adapter.clone()
     }
 
     pub(super) fn is_wrong(&self) -> bool {
         self.state().is_wrong
     }
 
-    /// Returns `None` if the GPU is out of service. Reports a failure that no task has reported yet.
+    /// Returns `None` if the card is out of service.
     pub(super) fn serving(&self) -> Option<ServingCard> {
-        self.state().serves_since?;
-        let engine = self.engine();
-        if let Some(fault) = engine.first_fault() {
-            self.leave_service(&engine, &fault);
-        }
-        let state = self.state();
-        (state.serves_since.is_some() && !state.is_wrong).then(|| ServingCard {
-            unit: self.identity.unit,
-            device: self.model.clone(),
-            decimals_gain: state.opened.decimals_gain,
+        self.state().serves_since.map(|_| ServingCard {
+            unit: self.adapter.identity.unit,
+            device: self.adapter.model_name.clone(),
+            is_hardware: self.adapter.is_hardware,
         })
     }
 
-    /// Logs that `failed` has left service, and schedules a reopening if the error allows one. If several
-    /// tasks hit the same fault, the first one sets the delay.
-    pub(super) fn leave_service(&self, failed: &Arc<GpuEngine>, error: &GpuError) {
-        let mut state = self.state();
-        state.is_wrong |= is_wrong_result(error);
-        if Arc::ptr_eq(&state.opened.engine, failed)
-            && let Some(since) = state.serves_since.take()
-        {
-            state.reopen_delay = state.reopenings.delay_after(error, since.elapsed());
-            if let Some(delay) = state.reopen_delay {
-                let again_in = humantime::format_duration(delay);
-                warn!(%error, %again_in, "a GPU leaves service; it will be opened and tested again");
-                self.failure.notify_one();
-            } else {
-                warn!(
-                    %error,
-                    "a GPU leaves service until the worker is started again; the worker goes on without it"
-                );
+    /// Returns the variants of a family that are barred, each with its failure.
+    pub(crate) fn refusals(&self, family: KernelFamily) -> Vec<(Variant, CardFailure)> {
+        let state = self.state();
+        let refusal = |variant: &Variant| {
+            Some((
+                *variant,
+                state.failures.bar(&CardWork::Admission(family, *variant), Instant::now())?.clone(),
+            ))
+        };
+        self.adapter.variants.iter().filter_map(refusal).collect()
+    }
+
+    /// Takes the card into service if one family passes its tests, and returns that family's variant. The families
+    /// `at_once` are tested in any case, and the others at their first task.
+    pub(super) fn open(self: &Arc<Self>, at_once: &[KernelFamily]) -> Result<Variant, CardFailure> {
+        let mut passed = None;
+        for family in KernelFamily::ALL {
+            if passed.is_none() || at_once.contains(&family) {
+                passed = passed.or(self.admit(family)?.map(|kernels| kernels.variant));
             }
         }
+        let Some(variant) = passed else {
+            let refusals = KernelFamily::ALL.into_iter().flat_map(|family| self.refusals(family));
+            let worst = refusals
+                .map(|(_, failure)| failure)
+                .min_by_key(|failure| failure.cause != FailureCause::WrongAnswer);
+            let failure = worst.unwrap_or_else(|| self.unavailable("has passed none of its tests"));
+            self.state().is_wrong |= failure.cause == FailureCause::WrongAnswer;
+            return Err(failure);
+        };
+        let mut state = self.state();
+        state.serves_since = (!state.is_wrong).then(Instant::now);
         self.changes.send_replace(());
+        Ok(variant)
     }
 
-    /// Reopens the GPU with `open` whenever that is due. Never returns.
-    pub(super) async fn keep_in_service(
-        self: Arc<Self>,
-        open: impl Fn(&GpuAdapter) -> Result<OpenedGpu, GpuError> + Copy + Send + 'static,
-    ) {
+    /// Runs the family's known-answer tests unless it has passed them. Returns `None` if no variant passes.
+    pub(crate) fn admit(
+        self: &Arc<Self>,
+        family: KernelFamily,
+    ) -> Result<Option<AdmittedKernels>, CardFailure> {
+        if let Some(kernels) = self.state().admitted(family) {
+            return Ok(Some(kernels));
+        }
+        let _preparing = self.preparing.lock().unwrap_or_else(PoisonError::into_inner);
         loop {
-            let due = self.state().reopen_delay.take();
-            let Some(delay) = due else {
-                self.failure.notified().await;
-                continue;
+            let state = self.state();
+            if let Some(kernels) = state.admitted(family) {
+                return Ok(Some(kernels));
+            }
+            let next = state.next_preparation(family, &self.adapter.variants).filter(|_| !state.is_wrong);
+            drop(state);
+            let Some(work) = next else { return Ok(None) };
+            if let Err(failure) = self.prepare(&work)
+                && !self.state().bars(&work)
+            {
+                return Err(failure);
+            }
+        }
+    }
+
+    fn prepare(self: &Arc<Self>, work: &CardWork) -> Result<(), CardFailure> {
+        let process = self.process()?;
+        let channel = process.main_channel(Some(work.clone()));
+        let CardWork::Admission(family, variant) = *work else {
+            let CardReply::Variants(variants) = channel.ask(&CardRequest::RankVariants)? else {
+                return Err(channel.unexpected());
             };
-            tokio::time::sleep(delay).await;
-            let slot = Arc::clone(&self);
-            // A driver that panics is not retried. The panic hook has already printed the panic.
-            let _ = task::spawn_blocking(move || slot.reopen(open)).await;
-        }
-    }
-
-    pub(super) fn mark_stale(&self) {
-        self.state().is_stale = true;
-    }
-
-    /// Replaces a stale engine. Other callers wait for that, and the GPU leaves service only if it fails.
-    pub(super) fn renew_if_stale(&self, open: impl FnOnce(&GpuAdapter) -> Result<GpuEngine, GpuError>) {
-        let _renewal = self.renewal.lock().unwrap_or_else(PoisonError::into_inner);
-        if !std::mem::take(&mut self.state().is_stale) {
-            return;
-        }
-        match self.find_adapter().and_then(|adapter| open(&adapter)) {
-            Ok(engine) => {
-                self.state().opened.engine = Arc::new(engine);
-                info!(
-                    device = self.device,
-                    "a GPU has compiled its kernels anew: its known-answer tests passed"
-                );
-            }
-            Err(error) => self.leave_service(&self.engine(), &error),
-        }
-    }
-
-    /// Enumerates the adapters again, because the driver may have been reset, or may hold compiled shaders.
-    fn find_adapter(&self) -> Result<GpuAdapter, GpuError> {
-        let adapter = GpuAdapter::all().into_iter().find(|adapter| adapter.device_name() == self.device);
-        let adapter = adapter.ok_or_else(|| GpuError::Unusable {
-            device: self.device.clone(),
-            reason: "its driver does not list it any more".to_owned(),
-        })?;
-        self.state().adapter = adapter.clone();
-        Ok(adapter)
-    }
-
-    fn reopen(&self, open: impl Fn(&GpuAdapter) -> Result<OpenedGpu, GpuError>) {
-        let opened = self.find_adapter().and_then(|adapter| open(&adapter));
+            self.state().variants = variants;
+            return Ok(());
+        };
+        let CardReply::Done = channel.ask(&CardRequest::Admit(family, variant))? else {
+            return Err(channel.unexpected());
+        };
+        let device = &self.adapter.device_name;
+        debug!(device, "{work} passed their known-answer tests");
         let mut state = self.state();
-        match opened {
-            Ok(opened) => {
-                info!(
-                    device = self.device, kernels = %opened.engine.variant(),
-                    "a GPU is in service again: its known-answer tests passed"
-                );
-                state.opened = opened;
-                state.serves_since = Some(Instant::now());
-                self.changes.send_replace(());
+        state.failures.acquit(work);
+        if state.runs(&process) {
+            state.admitted.insert(family, variant);
+            if std::mem::take(&mut state.is_stale) {
+                info!(device, "a GPU has compiled its kernels anew: its known-answer tests passed");
             }
-            Err(error) => {
-                state.is_wrong |= is_wrong_result(&error);
-                state.reopen_delay = state.reopenings.delay_after(&error, Duration::ZERO);
-                if let Some(delay) = state.reopen_delay {
-                    let again_in = humantime::format_duration(delay);
-                    warn!(%error, %again_in, "a GPU cannot return to service yet");
-                } else {
-                    warn!(%error, "a GPU stays out of service until the worker is started again");
+        }
+        Ok(())
+    }
+
+    /// Returns the card's process, which it starts if there is none.
+    fn process(self: &Arc<Self>) -> Result<Arc<CardProcess>, CardFailure> {
+        let mut state = self.state();
+        if let Some(process) = &state.process {
+            return Ok(Arc::clone(process));
+        }
+        if state.failed_process.as_ref().is_some_and(|failed| !failed.is_reaped()) {
+            return Err(self.unavailable(
+                "is held by its last process, which is stuck in the kernel; check the system log",
+            ));
+        }
+        let slot = Arc::downgrade(self);
+        let on_failure =
+            move |process: &CardProcess, failure: &CardFailure, unfinished: &[UnfinishedWork]| {
+                if let Some(slot) = slot.upgrade() {
+                    slot.note_failure(process, failure, unfinished);
+                }
+            };
+        let process =
+            CardProcess::start(&self.adapter.device_name, self.options.driving, Box::new(on_failure))?;
+        state.process = Some(Arc::clone(&process));
+        drop(state);
+        let selection = CardSelection {
+            adapter: self.adapter.clone(),
+            threads: self.options.threads,
+            flips_bits: self.options.drill == Some(MachineFault::GpuBitFlip),
+        };
+        process.main_channel(None).ask(&CardRequest::Select(selection.into()))?;
+        Ok(process)
+    }
+
+    fn unavailable(&self, predicate: &str) -> CardFailure {
+        CardFailure {
+            cause: FailureCause::Unavailable,
+            message: format!("{} {predicate}", self.adapter.device_name),
+        }
+    }
+
+    /// Returns a channel and the variant for `work`, or `None` if it is left to the cores.
+    pub(super) fn channel_for(
+        self: &Arc<Self>,
+        family: KernelFamily,
+        work: &CardWork,
+    ) -> Option<(CardChannel, Variant)> {
+        if self.serving().is_none() || self.state().bars(work) {
+            return None;
+        }
+        match self.admit(family) {
+            Ok(Some(kernels)) => return Some((kernels.process.channel(work.clone()), kernels.variant)),
+            Ok(None) if self.options.reopens => {}
+            Ok(None) => {
+                self.leave_service(&self.unavailable(&format!("has no working kernels for {family}")));
+            }
+            Err(failure) => self.leave_service(&failure),
+        }
+        None
+    }
+
+    pub(super) fn note_success(&self, work: &CardWork) {
+        self.state().failures.acquit(work);
+    }
+
+    fn note_failure(
+        self: &Arc<Self>,
+        process: &CardProcess,
+        failure: &CardFailure,
+        unfinished: &[UnfinishedWork],
+    ) {
+        let mut state = self.state();
+        let barred = state.failures.blame(failure, unfinished, Instant::now());
+        if state.runs(process) {
+            state.failed_process = state.take_process();
+        }
+        drop(state);
+        for work in &barred {
+            warn!(error = %failure, "a GPU has failed on {work}, and goes on without that work");
+        }
+        // The card itself is sound then, and its next task starts a new process.
+        let is_contained =
+            |work: &CardWork| work.is_preparation() || failure.cause == FailureCause::SlowCompiler;
+        if !barred.iter().any(is_contained) {
+            self.leave_service(failure);
+        }
+    }
+
+    pub(super) fn leave_service(self: &Arc<Self>, failure: &CardFailure) {
+        let mut state = self.state();
+        state.is_wrong |= failure.cause == FailureCause::WrongResult;
+        let since = state.serves_since.take();
+        drop(state);
+        self.changes.send_replace(());
+        let Some(since) = since else { return };
+        if let Some(again_in) = self.reopen_later(failure, since.elapsed()) {
+            warn!(error = %failure, %again_in, "a GPU leaves service; it will be opened and tested again");
+        } else {
+            warn!(error = %failure, "a GPU leaves service until the worker is started again");
+        }
+    }
+
+    /// Returns the delay before the first attempt, or `None` if the card stays out of service.
+    pub(super) fn reopen_later(
+        self: &Arc<Self>,
+        failure: &CardFailure,
+        served: Duration,
+    ) -> Option<humantime::Duration> {
+        if self.is_wrong() || !self.options.reopens {
+            return None;
+        }
+        let delay = self.state().reopenings.delay_after(served);
+        let slot = Arc::downgrade(self);
+        let failure = failure.clone();
+        thread::Builder::new()
+            .name("reopening".to_owned())
+            .spawn(move || Self::reopen(&slot, delay, failure))
+            .ok()?;
+        Some(delay.into())
+    }
+
+    /// Tries until the card is in service or proves wrong. A failure that repeats itself is logged once.
+    fn reopen(slot: &Weak<Self>, mut delay: Duration, mut logged: CardFailure) {
+        loop {
+            thread::sleep(delay);
+            let Some(slot) = slot.upgrade() else { return };
+            match slot.open(&[]) {
+                Ok(kernels) => {
+                    let device = &slot.adapter.device_name;
+                    return info!(device, %kernels, "a GPU is in service again: its known-answer tests passed");
+                }
+                Err(error) if slot.is_wrong() => {
+                    return warn!(%error, "a GPU stays out of service until the worker is started again");
+                }
+                Err(error) if error == logged => {}
+                Err(error) => {
+                    warn!(%error, "a GPU cannot return to service yet; the worker keeps trying");
+                    logged = error;
                 }
             }
+            delay = slot.state().reopenings.delay_after(Duration::ZERO);
         }
+    }
+
+    /// Gives later tasks a new process, which compiles its kernels anew. Running tasks keep the old one.
+    pub(super) fn mark_stale(&self) {
+        let mut state = self.state();
+        state.is_stale = true;
+        state.take_process();
     }
 }
 
@@ -242,25 +385,20 @@ impl GpuSlot {
 mod tests {
     use super::*;
 
-    /// Returns the delays in seconds for a GPU that is lost after each of these times of service.
-    fn delays<const COUNT: usize>(served_minutes: [u64; COUNT]) -> [Option<u64>; COUNT] {
-        let lost = GpuError::Lost { device: "Big GPU".to_owned(), reason: "reset".to_owned() };
+    /// Returns the delays in seconds for a card that is lost after each of these times of service.
+    fn delays<const COUNT: usize>(served_minutes: [u64; COUNT]) -> [u64; COUNT] {
         let mut reopenings = Reopenings::default();
-        served_minutes
-            .map(|minutes| Some(reopenings.delay_after(&lost, Duration::from_mins(minutes))?.as_secs()))
+        served_minutes.map(|minutes| reopenings.delay_after(Duration::from_mins(minutes)).as_secs())
     }
 
     #[test]
-    fn a_lost_gpu_is_reopened_with_backoff_and_a_wrong_one_never() {
-        assert_eq!(delays([59; 7]), [Some(1), Some(4), Some(16), Some(64), Some(256), None, None]);
-        let device = "Big GPU".to_owned();
-        let wrong =
-            GpuError::WrongAnswer { device, kernel: "digit_extraction", difference: "a bit".to_owned() };
-        assert_eq!(Reopenings::default().delay_after(&wrong, FORGET_AFTER), None);
+    fn a_lost_gpu_is_reopened_with_backoff_however_often_it_fails() {
+        assert_eq!(delays([59; 7]), [1, 2, 4, 8, 16, 32, 32]);
+        assert_eq!(delays([0; 100])[99], 32);
     }
 
     #[test]
     fn reopenings_are_forgotten_after_an_hour_of_service() {
-        assert_eq!(delays([0, 0, 0, 0, 0, 60, 0]), [1, 4, 16, 64, 256, 1, 4].map(Some));
+        assert_eq!(delays([0, 0, 0, 0, 0, 60, 0]), [1, 2, 4, 8, 16, 1, 2]);
     }
 }

@@ -20,7 +20,7 @@ use wire::{
 
 use super::shared_work::CANCEL_POLL_INTERVAL;
 use crate::{
-    load::process::CountedSandbox,
+    load::process::CountedChild,
     machine::confinement::{ConfinedProcess, Confinement},
 };
 
@@ -42,7 +42,7 @@ pub(super) struct SandboxExecutable {
 pub(super) struct SandboxProcess {
     child: Child,
     confined: Option<ConfinedProcess>,
-    counted: Option<CountedSandbox>,
+    counted: Option<CountedChild>,
     requests: ChildStdin,
     responses: Receiver<io::Result<Vec<u8>>>,
 }
@@ -68,7 +68,7 @@ impl SandboxProcess {
             .name("sandbox".to_owned())
             .spawn(move || forward_responses(output, &sender))?;
         let confined = Some(program.confinement.admit_process(child.id()));
-        let counted = Some(CountedSandbox::new(child.id()));
+        let counted = Some(CountedChild::new(child.id()));
         Ok(Self { child, confined, counted, requests, responses })
     }
 

@@ -11,7 +11,8 @@ use rug::{Integer, integer::Order, ops::NotAssign};
 
 use super::{
     operation::{
-        AddendShape, CardError, CardOperation, CardProgress, CardSpan, ProductSum, SUMMARY_WORDS, SummaryPlan,
+        AddendShape, CardError, CardOperation, CardProgress, CardSpan, ProductSum, RESULTS_MAX,
+        SUMMARY_WORDS, ShapedSum, SpanMapping, SummaryPlan,
     },
     product_work,
     workspace::{CardAllocation, CardWorkspace},
@@ -156,15 +157,29 @@ impl LongBatch {
     pub fn sum(addends: &[BatchAddend<'_>], words: u64) -> Result<Self, CardError> {
         let first = addends[0].batch;
         let result = Self::unwritten(first.workspace(), first.count(), words)?;
-        result.write_sum(addends);
+        Self::write_sums(&[(&result, addends)]);
         Ok(result)
     }
 
-    /// Overwrites whole numbers of a batch with a sum of other batches.
-    pub fn write_sum(&self, addends: &[BatchAddend<'_>]) {
-        assert!((1..=2).contains(&addends.len()));
-        let addends = addends.iter().map(|addend| (addend.batch.span, addend.shape)).collect();
-        self.workspace().push(CardOperation::Sum { addends, result: self.span }, 0);
+    /// Overwrites whole numbers of up to three batches, each with a sum of other batches.
+    pub fn write_sums(sums: &[(&Self, &[BatchAddend<'_>])]) {
+        let shaped = sums.iter().map(|(result, addends)| {
+            assert!((1..=2).contains(&addends.len()));
+            let addends = addends.iter().map(|addend| (addend.batch.span, addend.shape)).collect();
+            ShapedSum { addends, result: result.span }
+        });
+        sums[0].0.workspace().push(CardOperation::Sums(shaped.collect()), 0);
+    }
+
+    /// Returns the quotients by `2^cut`, with `high_words` words, and the remainders.
+    pub fn split(&self, cut: u64, high_words: u64) -> Result<[Self; 2], CardError> {
+        let high = Self::unwritten(self.workspace(), self.count(), high_words)?;
+        let low = Self::unwritten(self.workspace(), self.count(), words_for_bits(cut))?;
+        Self::write_sums(&[
+            (&high, &[self.shifted(-cut.cast_signed())]),
+            (&low, &[self.shifted(0).below(cut)]),
+        ]);
+        Ok([high, low])
     }
 
     pub fn product(&self, other: &Self, words: u64) -> Result<Self, CardError> {
@@ -172,7 +187,7 @@ impl LongBatch {
         Ok(product)
     }
 
-    /// Computes up to three results from up to six factors. A factor that occurs twice is transformed once.
+    /// Computes up to three results from up to six factors. A factor of two adjacent products is transformed once.
     pub fn sums_of_products<const COUNT: usize>(
         wanted: [SumOfProducts<'_>; COUNT],
     ) -> Result<[Self; COUNT], CardError> {
@@ -204,10 +219,10 @@ impl LongBatch {
         Ok(std::array::from_fn(|index| results[index].clone()))
     }
 
-    /// Overwrites number j with the value at j of a polynomial, whose coefficients begin with the constant term.
-    pub fn write_values(&self, coefficients: &Self) {
-        let operation = CardOperation::Polynomial { coefficients: coefficients.span, result: self.span };
-        self.workspace().push(operation, self.count() * product_work(32 * self.words()));
+    /// Overwrites number j of each result with the value at j of its polynomial. See [`CardOperation::Polynomials`].
+    pub fn write_values(results: &[Self; RESULTS_MAX], polynomials: &[Self]) {
+        let work = results.iter().map(|result| result.count() * product_work(32 * result.words())).sum();
+        results[0].workspace().push(CardOperation::Polynomials(mappings(polynomials, results)), work);
     }
 
     /// See [`CardOperation::Decimals`].
@@ -218,12 +233,21 @@ impl LongBatch {
         Ok(result)
     }
 
-    /// See [`CardOperation::Summary`].
-    pub fn stretch_summaries(&self, plan: SummaryPlan) -> Result<Self, CardError> {
-        let stretches = self.words().div_ceil(plan.stretch_words.into());
-        let result = Self::unwritten(self.workspace(), stretches, SUMMARY_WORDS.into())?;
-        self.workspace().push(CardOperation::Summary { number: self.span, plan, result: result.span }, 0);
-        Ok(result)
+    /// See [`CardOperation::Summaries`].
+    pub fn stretch_summaries(numbers: &[Self], plan: SummaryPlan) -> Result<Vec<Self>, CardError> {
+        let workspace = numbers[0].workspace();
+        let allocate = |number: &Self| {
+            Self::unwritten(
+                workspace,
+                number.words().div_ceil(plan.stretch_words.into()),
+                SUMMARY_WORDS.into(),
+            )
+        };
+        let results = numbers.iter().map(allocate).collect::<Result<Vec<_>, _>>()?;
+        for together in mappings(numbers, &results).chunks(RESULTS_MAX) {
+            workspace.push(CardOperation::Summaries { numbers: together.to_vec(), plan }, 0);
+        }
+        Ok(results)
     }
 
     /// Runs the queue, and returns the words of each batch, number after number.
@@ -249,6 +273,11 @@ impl LongBatch {
         let words = Self::read_words(std::slice::from_ref(self), progress)?;
         Ok(words[0].chunks(self.span.words as usize).map(decode).collect())
     }
+}
+
+fn mappings(operands: &[LongBatch], results: &[LongBatch]) -> Vec<SpanMapping> {
+    let pairs = operands.iter().zip(results);
+    pairs.map(|(operand, result)| SpanMapping { operand: operand.span, result: result.span }).collect()
 }
 
 /// Returns the index of `span`, which is appended if it is new.

@@ -13,7 +13,7 @@ mod workspace;
 pub use batch::{BatchAddend, LongBatch, SumOfProducts, words_for_bits};
 pub use operation::{
     AddendShape, CardError, CardOperation, CardProgress, CardRoom, CardSpan, LongCard, ProductSum,
-    SUMMARY_WORDS, SummaryPlan,
+    SUMMARY_WORDS, ShapedSum, SpanMapping, SummaryPlan,
 };
 pub use workspace::CardWorkspace;
 

@@ -3,13 +3,17 @@
 //! A card's memory is an array of 32-bit words. A number is a run of them, least significant first, in two's complement.
 //! Every result is taken modulo its width, and may overwrite the words up to the next multiple of four.
 
-use std::{fmt::Debug, ops::Range};
+use std::{fmt::Debug, ops::Range, time::Duration};
 
-/// The words that [`CardOperation::Summary`] writes for each stretch.
+use serde::{Deserialize, Serialize};
+
+/// The most results of one operation. None of them may be its operand.
+pub(super) const RESULTS_MAX: usize = 3;
+/// The words that [`CardOperation::Summaries`] writes for each stretch.
 pub const SUMMARY_WORDS: u32 = 5;
 
 /// Where the numbers of a batch lie.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CardSpan {
     pub address: u32,
     /// The distance from one number to the next. With 0, one number serves all numbers of a result.
@@ -21,7 +25,7 @@ pub struct CardSpan {
 }
 
 /// A result that is the sum of one or two products.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ProductSum {
     pub result: CardSpan,
     /// The indices of the factors of each product.
@@ -29,24 +33,40 @@ pub struct ProductSum {
 }
 
 /// Turns x into `floor((x mod 2^cut) 2^shift)`, or its negation.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub struct AddendShape {
     pub cut: Option<u64>,
     pub shift: i64,
     pub is_negated: bool,
 }
 
-#[derive(Debug, Clone, Copy)]
+/// A result that is the sum of one or two addends.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ShapedSum {
+    pub addends: Vec<(CardSpan, AddendShape)>,
+    pub result: CardSpan,
+}
+
+/// A result with its only operand.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct SpanMapping {
+    pub operand: CardSpan,
+    pub result: CardSpan,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct SummaryPlan {
     pub stretch_words: u32,
     /// Odd, and below 2^63.
     pub modulus: u64,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum CardOperation {
     Write {
         address: u32,
+        /// They are too many to be encoded one by one.
+        #[serde(skip)]
         words: Vec<u32>,
     },
     /// Up to three results with equal counts, from up to six factors.
@@ -54,28 +74,20 @@ pub enum CardOperation {
         factors: Vec<CardSpan>,
         sums: Vec<ProductSum>,
     },
-    /// The sum of one or two addends.
-    Sum {
-        addends: Vec<(CardSpan, AddendShape)>,
-        result: CardSpan,
-    },
-    /// Number j of the result is the value at j. The coefficients begin with the constant term.
-    Polynomial {
-        coefficients: CardSpan,
-        result: CardSpan,
-    },
+    Sums(Vec<ShapedSum>),
+    /// Number j of a result is the value at j. Its operand has the coefficients, from the constant term on.
+    Polynomials(Vec<SpanMapping>),
     /// The first decimals of fractions, nine to a word, the highest first. A fraction has no sign, and its point is
     /// above its last word. It is destroyed.
     Decimals {
         fractions: CardSpan,
         result: CardSpan,
     },
-    /// Describes each stretch of one number, or of its complement if it is negative: all ones for that case or else 0,
+    /// Describes each stretch of a number, or of its complement if it is negative: all ones for that case or else 0,
     /// the length without leading zeros, the top word, and in two words the residue of the words below the top one.
-    Summary {
-        number: CardSpan,
+    Summaries {
+        numbers: Vec<SpanMapping>,
         plan: SummaryPlan,
-        result: CardSpan,
     },
 }
 
@@ -90,7 +102,7 @@ pub enum CardError {
     Stopped,
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CardRoom {
     pub memory_words: u32,
     /// The most words that two factors may have together.
@@ -106,6 +118,12 @@ pub trait LongCard: Debug + Send {
     /// spare. With 0 it only frees the memory.
     fn reserve(&mut self, product_words: u64) -> CardRoom;
 
+    /// Begins operations without waiting for them. The next [`LongCard::run`] reports their progress and their failure.
+    /// Returns `false`, and does nothing, if the card cannot do that now.
+    fn begin(&mut self, _operations: &[CardOperation]) -> bool {
+        false
+    }
+
     /// Runs operations in order, and then returns the words at `reads`. Calls `progress` several times a second.
     ///
     /// # Errors
@@ -116,6 +134,11 @@ pub trait LongCard: Debug + Send {
         reads: &[Range<u32>],
         progress: CardProgress<'_>,
     ) -> Result<Vec<Vec<u32>>, CardError>;
+
+    /// Returns how long the calls so far were on their way to the card and back. Busy cores prolong that.
+    fn transit_time(&self) -> Duration {
+        Duration::ZERO
+    }
 
     /// Tells the card's owner of a first wrong result, which the card then computes again.
     fn warn(&mut self) {}

@@ -10,6 +10,7 @@ use std::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use super::operation::{CardError, CardOperation, CardProgress, CardRoom, LongCard};
@@ -160,6 +161,19 @@ impl CardWorkspace {
         let mut queue = self.queue();
         queue.operations.push(operation);
         queue.work += work;
+    }
+
+    /// Lets the card begin the queue, so that the host can do other work before it reads.
+    pub fn begin(&self) {
+        let CardQueue { card, operations, .. } = &mut *self.queue();
+        if !self.has_stopped() && card.begin(operations) {
+            operations.clear();
+        }
+    }
+
+    /// See [`LongCard::transit_time`].
+    pub fn transit_time(&self) -> Duration {
+        self.queue().card.transit_time()
     }
 
     /// Runs the queue, and returns the words at `reads`.

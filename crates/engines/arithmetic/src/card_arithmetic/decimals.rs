@@ -7,12 +7,14 @@
 //! So a block of the lowest level comes out 1 too small at worst, if zeros follow it. It has one more *group* of nine
 //! decimals than it needs. That group is then all nines, where the next block begins with zeros, and the host adds the 1.
 
-use rug::{Integer, ops::Pow};
+use rug::Integer;
 
 use crate::{
     card::{CardError, CardProgress, CardWorkspace, LongBatch, words_for_bits},
+    control::Control,
     decimal_digits::{LOG2_5, LOG2_10, digits_to_bits, eight_decimals},
-    product::limbs::signed,
+    parallel::for_each_chunk,
+    product::{MulBackend, limbs::signed, square},
 };
 
 const GROUP_DIGITS: usize = 9;
@@ -22,16 +24,18 @@ const BLOCK_GROUPS: usize = 26;
 const BLOCK_DIGITS: u64 = (BLOCK_GROUPS * GROUP_DIGITS) as u64;
 /// A block of the lowest level has 56 bits below its additional group.
 const BLOCK_WORDS: u64 = 27;
-/// The CPU computes powers of five up to this exponent sooner than it could queue their products.
-const HOST_EXPONENT_MAX: u32 = 16_000;
+/// The CPU computes powers of five up to this exponent. Their products would leave most of a card idle.
+const HOST_EXPONENT_MAX: u64 = 1 << 18;
+/// One thread turns this many blocks into text at a time.
+const CHUNK_BLOCKS: usize = 512;
 
 /// Queues `5^exponent`.
 ///
 /// # Errors
 /// [`CardError::NoRoom`].
 pub fn power_of_five(workspace: &CardWorkspace, exponent: u64) -> Result<LongBatch, CardError> {
-    if let Ok(exponent @ ..=HOST_EXPONENT_MAX) = u32::try_from(exponent) {
-        return LongBatch::of(workspace, &[&Integer::from(5).pow(exponent)]);
+    if exponent <= HOST_EXPONENT_MAX {
+        return LongBatch::of(workspace, &[&power_on_host(exponent)]);
     }
     let root = power_of_five(workspace, exponent / 2)?;
     let square = root.product(&root, power_words(exponent))?;
@@ -39,6 +43,17 @@ pub fn power_of_five(workspace: &CardWorkspace, exponent: u64) -> Result<LongBat
         return Ok(square);
     }
     LongBatch::sum(&[square.shifted(2), square.shifted(0)], square.words())
+}
+
+fn power_on_host(exponent: u64) -> Integer {
+    if exponent == 0 {
+        return 1.into();
+    }
+    square_on_host(&power_on_host(exponent / 2)) * if exponent.is_multiple_of(2) { 1 } else { 5 }
+}
+
+fn square_on_host(number: &Integer) -> Integer {
+    square(number, MulBackend::Fast(&Control::default()))
 }
 
 fn power_words(exponent: u64) -> u64 {
@@ -67,11 +82,14 @@ pub fn write_decimals(
     let raise = LongBatch::of(workspace, &[&Integer::from(has_small_rest)])?;
     let mut levels: Vec<DecimalLevel> = Vec::new();
     let mut bits = 32 * BLOCK_WORDS;
+    let mut host_power = power_on_host(BLOCK_DIGITS / 2);
     while BLOCK_DIGITS << levels.len() < digits {
         let digits = BLOCK_DIGITS << levels.len();
-        let power = match levels.last().filter(|_| digits > u64::from(HOST_EXPONENT_MAX)) {
-            Some(below) => below.power.product(&below.power, power_words(digits))?,
-            None => power_of_five(workspace, digits)?,
+        let power = if let Some(below) = levels.last().filter(|_| digits > HOST_EXPONENT_MAX) {
+            below.power.product(&below.power, power_words(digits))?
+        } else {
+            host_power = square_on_host(&host_power);
+            LongBatch::of(workspace, &[&host_power])?
         };
         levels.push(DecimalLevel { digits, bits, power });
         bits += digits_to_bits(digits, LOG2_10);
@@ -84,6 +102,9 @@ pub fn write_decimals(
         bits = level.bits;
     }
     let groups = blocks.into_decimals(BLOCK_GROUPS as u64 + 1)?;
+    workspace.begin();
+    // The system maps the pages of the text while the card works.
+    for_each_chunk(places, CHUNK_BLOCKS * BLOCK_GROUPS * GROUP_DIGITS, &|_, chunk| chunk.fill(b'0'));
     write_groups(&mut LongBatch::read_words(&[groups], progress)?[0], places)
 }
 
@@ -102,34 +123,44 @@ impl DecimalLevel {
         let point = bits - self.digits;
         let scaled = blocks.numbers(0..count / 2, 1).product(&self.power.repeated(), point.div_ceil(32))?;
         let halves = LongBatch::unwritten(blocks.workspace(), count, self.bits.div_ceil(32))?;
-        halves.numbers(0..count, 2).write_sum(&[blocks.shifted(-signed(bits - self.bits))]);
-        halves.numbers(1..count, 2).write_sum(&[scaled.shifted(-signed(point - self.bits))]);
+        LongBatch::write_sums(&[
+            (&halves.numbers(0..count, 2), &[blocks.shifted(-signed(bits - self.bits))]),
+            (&halves.numbers(1..count, 2), &[scaled.shifted(-signed(point - self.bits))]),
+        ]);
         Ok(halves)
     }
 }
 
 /// Corrects the blocks from the last to the first, and writes them as text.
 fn write_groups(groups: &mut [u32], places: &mut [u8]) -> Result<(), CardError> {
-    if groups.iter().any(|group| *group > GROUP_MAX) {
+    if groups.iter().copied().max() > Some(GROUP_MAX) {
         return Err(CardError::Wrong);
     }
     let (blocks, _) = groups.as_chunks_mut::<{ BLOCK_GROUPS + 1 }>();
     let mut is_before_zeros = false;
-    for ([block @ .., additional], places) in
-        blocks.iter_mut().zip(places.chunks_mut(BLOCK_GROUPS * GROUP_DIGITS)).rev()
-    {
+    for [block @ .., additional] in blocks.iter_mut().rev() {
         if is_before_zeros && *additional == GROUP_MAX {
             increment(block);
         }
         is_before_zeros = block[0] == 0;
-        let mut text = [[0; GROUP_DIGITS]; BLOCK_GROUPS];
-        for ([first, others @ ..], group) in text.iter_mut().zip(block) {
-            *first = b'0' + (*group / 100_000_000).to_le_bytes()[0];
-            *others = eight_decimals((*group).into());
-        }
-        places.copy_from_slice(&text.as_flattened()[..places.len()]);
     }
+    for_each_chunk(places, CHUNK_BLOCKS * BLOCK_GROUPS * GROUP_DIGITS, &|index, chunk| {
+        for (block, places) in
+            blocks[index * CHUNK_BLOCKS..].iter().zip(chunk.chunks_mut(BLOCK_GROUPS * GROUP_DIGITS))
+        {
+            write_block(block, places);
+        }
+    });
     Ok(())
+}
+
+fn write_block(groups: &[u32], places: &mut [u8]) {
+    let mut text = [[0; GROUP_DIGITS]; BLOCK_GROUPS];
+    for ([first, others @ ..], group) in text.iter_mut().zip(groups) {
+        *first = b'0' + (*group / 100_000_000).to_le_bytes()[0];
+        *others = eight_decimals((*group).into());
+    }
+    places.copy_from_slice(&text.as_flattened()[..places.len()]);
 }
 
 fn increment(groups: &mut [u32]) {

@@ -8,11 +8,13 @@ use rug::Integer;
 
 use crate::{
     card::{CardError, CardProgress, LongBatch},
-    product::limbs::{shift, signed},
+    control::Control,
+    product::{MulBackend, div_rem, limbs::signed, sqrt_rem},
 };
 
 /// The words of a result below its point, before it is rounded down.
 const FRACTION_WORDS: i64 = 3;
+const SHORT_WORDS_MAX: u64 = 4;
 
 /// The number `batch B^exponent`, whose magnitude is below `B^top`.
 #[derive(Debug, Clone)]
@@ -137,14 +139,18 @@ fn inverse_root(
     let exponent = -length - words - 1;
     let top = 2 - length;
     let d = d.leading(words + 2);
-    if words <= signed(start_words) {
+    // The host divides by a short number in linear time, so it can afford a longer start.
+    let host_words = if d.batch.words() <= SHORT_WORDS_MAX { 2 * start_words } else { start_words };
+    if words <= signed(host_words) {
         let leading = d.batch.read(progress)?.remove(0);
         if leading <= 0 {
             return Err(CardError::Wrong);
         }
-        let power =
-            (Integer::from(1) << shift(32 * (degree * exponent + d.exponent).unsigned_abs())) / leading;
-        let start = if degree == 2 { power.sqrt() } else { power };
+        let control = Control::default();
+        let backend = MulBackend::Fast(&control);
+        let up = 32 * (degree * exponent + d.exponent).unsigned_abs();
+        let (power, _) = div_rem(&Integer::from(1), up, &leading, None, backend);
+        let start = if degree == 2 { sqrt_rem(&power, 0, backend).0 } else { power };
         return Ok(ScaledNumber { batch: LongBatch::of(d.batch.workspace(), &[&start])?, exponent, top });
     }
     let half = words / 2 + 1;

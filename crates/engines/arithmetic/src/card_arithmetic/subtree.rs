@@ -15,15 +15,15 @@ use std::ops::Range;
 use rug::Integer;
 
 use crate::{
-    card::{CardError, CardRoom, CardWorkspace, LongBatch, SumOfProducts, words_for_bits},
+    card::{CardError, CardRoom, CardWorkspace, LongBatch, SumOfProducts, product_work, words_for_bits},
     product::limbs::bits,
     residues::{DensePolynomial, HypergeometricSeries},
 };
 
-/// A leaf takes the terms that fit in so many bits. A little less than a power of two fills the transforms above it.
-const LEAF_BITS: u64 = 16 * 32 - 16;
+/// A leaf has at most this many bits, unless one term has more.
+const LEAF_BITS_MAX: u64 = 1024;
 /// This bounds the degree of a leaf's polynomials where terms are very short.
-const LEAF_TERMS_MAX: u64 = 32;
+const LEAF_TERMS_MAX: u64 = 48;
 
 /// The coefficients of P, Q and T, constant term first.
 type NodePolynomials = [Vec<Integer>; 3];
@@ -42,8 +42,7 @@ pub struct SubtreePlan {
 impl SubtreePlan {
     /// Plans a range that is not empty.
     pub fn new(series: &HypergeometricSeries, terms: Range<u64>) -> Self {
-        let [p, q, _, b] = series.polynomials().map(|each| log2_at_most(each.coefficients(), terms.end));
-        let leaf_terms = (LEAF_BITS / (p.max(q) + b).max(1)).clamp(1, LEAF_TERMS_MAX);
+        let leaf_terms = cheapest_leaf_terms(series, &terms);
         let leaves = (terms.end - terms.start).div_ceil(leaf_terms);
         let leaf = merged_terms(series, terms.start..terms.start + leaf_terms, leaf_terms);
         let last_leaf = merged_terms(series, terms.start + (leaves - 1) * leaf_terms..terms.end, 0);
@@ -52,12 +51,8 @@ impl SubtreePlan {
         Self { leaves, leaf, last_leaf, leaf_log2 }
     }
 
-    /// The widths of P, Q and T for nodes with `leaves` leaves. T has one addend for each leaf.
     fn words(&self, leaves: u64) -> [u64; 3] {
-        let leaves = leaves.min(self.leaves);
-        let [p, q, t] = self.leaf_log2;
-        let t = (leaves - 1) * p.max(q) + t + u64::from(leaves.next_power_of_two().ilog2());
-        [leaves * p, leaves * q, t].map(|log2| words_for_bits(log2 + 1))
+        node_words(self.leaf_log2, leaves.min(self.leaves))
     }
 
     /// Returns whether the products of the top level are short enough.
@@ -83,11 +78,13 @@ impl SubtreePlan {
             let q2 = q2.padded_with(&one);
             let t2 = t2.padded_with(&zero);
             let [p_words, q_words, t_words] = self.words(1 << height);
-            level = LongBatch::sums_of_products([
-                SumOfProducts { pairs: &[[&p1, &p2]], words: p_words },
+            // In this order, each of the six factors is transformed once.
+            let [q, t, p] = LongBatch::sums_of_products([
                 SumOfProducts { pairs: &[[&q1, &q2]], words: q_words },
                 SumOfProducts { pairs: &[[&t1, &q2], [&p1, &t2]], words: t_words },
+                SumOfProducts { pairs: &[[&p1, &p2]], words: p_words },
             ])?;
+            level = [p, q, t];
         }
         Ok(level)
     }
@@ -97,14 +94,36 @@ impl SubtreePlan {
             |polynomial: &Vec<Integer>| LongBatch::of(workspace, &polynomial.iter().collect::<Vec<_>>());
         let coefficients =
             self.leaf.iter().chain(&self.last_leaf).map(upload).collect::<Result<Vec<_>, _>>()?;
-        let evaluate = |index: usize| {
-            let values = LongBatch::unwritten(workspace, self.leaves, self.words(1)[index])?;
-            values.write_values(&coefficients[index]);
-            values.numbers(self.leaves - 1..self.leaves, 1).write_values(&coefficients[3 + index]);
-            Ok(values)
-        };
-        Ok([evaluate(0)?, evaluate(1)?, evaluate(2)?])
+        let [p, q, t] = self.words(1).map(|words| LongBatch::unwritten(workspace, self.leaves, words));
+        let values = [p?, q?, t?];
+        LongBatch::write_values(&values, &coefficients[..3]);
+        let last = values.each_ref().map(|all| all.numbers(self.leaves - 1..self.leaves, 1));
+        LongBatch::write_values(&last, &coefficients[3..]);
+        Ok(values)
     }
+}
+
+/// The widths of P, Q and T for a node of `parts` parts with these bounds. T has one addend for each part.
+fn node_words([p, q, t]: [u64; 3], parts: u64) -> [u64; 3] {
+    let t = (parts - 1) * p.max(q) + t + u64::from(parts.next_power_of_two().ilog2());
+    [parts * p, parts * q, t].map(|log2| words_for_bits(log2 + 1))
+}
+
+/// Returns the terms of a leaf with which the levels best fill their transforms, whose lengths are powers of two.
+fn cheapest_leaf_terms(series: &HypergeometricSeries, terms: &Range<u64>) -> u64 {
+    let count = terms.end - terms.start;
+    let [p, q, a, b] = series.polynomials().map(|each| log2_at_most(each.coefficients(), terms.end));
+    let level_work = |child_terms: u64| {
+        let [p_words, q_words, t_words] = node_words([p + b, q + b, p + a], child_terms);
+        let points = (p_words.max(q_words) + q_words.max(t_words) - 1).next_power_of_two();
+        count.div_ceil(2 * child_terms) * product_work(32 * points)
+    };
+    let work = |leaf_terms: &u64| {
+        let levels = (0..u64::BITS).map(|height| leaf_terms << height).take_while(|terms| *terms < count);
+        levels.map(level_work).sum::<u64>()
+    };
+    let most = (LEAF_BITS_MAX / (p.max(q) + b).max(1)).clamp(1, LEAF_TERMS_MAX).min(count);
+    (most / 2 + 1..=most).min_by_key(work).unwrap_or(most)
 }
 
 /// Returns the node of the terms `k + step j` for k in `terms`, as polynomials in j.

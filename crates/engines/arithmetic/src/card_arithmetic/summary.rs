@@ -28,22 +28,27 @@ pub fn summaries(
     prime: &Modulus,
     progress: CardProgress<'_>,
 ) -> Result<Vec<NumberSummary>, CardError> {
-    let report = |number: &LongBatch| {
-        let stretch_words = u32::try_from(stretch_words(number)).map_err(|_| CardError::NoRoom)?;
-        number.stretch_summaries(SummaryPlan { stretch_words, modulus: prime.value() })
+    let longest = numbers.iter().map(LongBatch::words).max().unwrap_or(1);
+    let stretch_words = longest.div_ceil(STRETCHES_MAX).next_multiple_of(STRETCH_WORDS_MIN);
+    let plan = SummaryPlan {
+        stretch_words: u32::try_from(stretch_words).map_err(|_| CardError::NoRoom)?,
+        modulus: prime.value(),
     };
-    let reports = numbers.iter().map(report).collect::<Result<Vec<_>, _>>()?;
-    let reports = LongBatch::read_words(&reports, progress)?;
-    numbers.iter().zip(reports).map(|(number, report)| combine(number, &report, prime)).collect()
+    let reports = LongBatch::read_words(&LongBatch::stretch_summaries(numbers, plan)?, progress)?;
+    numbers
+        .iter()
+        .zip(reports)
+        .map(|(number, report)| combine(number, &report, stretch_words, prime))
+        .collect()
 }
 
-fn stretch_words(number: &LongBatch) -> u64 {
-    number.words().div_ceil(STRETCHES_MAX).next_multiple_of(STRETCH_WORDS_MIN)
-}
-
-fn combine(number: &LongBatch, report: &[u32], prime: &Modulus) -> Result<NumberSummary, CardError> {
+fn combine(
+    number: &LongBatch,
+    report: &[u32],
+    stretch_words: u64,
+    prime: &Modulus,
+) -> Result<NumberSummary, CardError> {
     let (stretches, _) = report.as_chunks::<{ SUMMARY_WORDS as usize }>();
-    let stretch_words = stretch_words(number);
     let power_of_two = |exponent| prime.power(prime.montgomery_form(2), exponent);
     let stretch_weight = power_of_two(32 * stretch_words);
     let is_negative = report[0] == u32::MAX;

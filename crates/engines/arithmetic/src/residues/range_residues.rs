@@ -5,7 +5,7 @@ use super::modulus::Modulus;
 
 /// P, Q, B and T of a range of terms, modulo one modulus. See
 /// [`HypergeometricSeries`](super::HypergeometricSeries).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub struct RangeResidues {
     /// The product of the p(k).
     pub p: u64,

@@ -6,6 +6,7 @@
 
 use job::series::{self, Hypergeometric};
 use rug::Integer;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use wire::limits::SERIES_DEGREE_MAX;
 
 /// The maximum number of coefficients. Zuniga's series for zeta(3) needs degree 14.
@@ -35,6 +36,20 @@ pub enum SeriesError {
 /// A polynomial with integer coefficients, constant term first. The zero polynomial has no coefficients.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DensePolynomial(Vec<Integer>);
+
+impl Serialize for DensePolynomial {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.0.iter().map(Integer::to_string))
+    }
+}
+
+impl<'de> Deserialize<'de> for DensePolynomial {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let texts = Vec::<String>::deserialize(deserializer)?;
+        let coefficients: Result<Vec<Integer>, _> = texts.iter().map(|text| text.parse()).collect();
+        Self::new(coefficients.map_err(de::Error::custom)?).map_err(de::Error::custom)
+    }
+}
 
 impl DensePolynomial {
     /// Creates a polynomial from its coefficients, constant term first.
@@ -103,7 +118,7 @@ impl DensePolynomial {
 ///
 /// A range `first..end` of terms is represented by P, Q and B, the products of p(k), q(k) and b(k) over the
 /// range, and by T such that the sum is T / (B Q). The product over j starts at `first`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HypergeometricSeries {
     /// The ratio of the running product is p(k) / q(k).
     pub p: DensePolynomial,

@@ -176,6 +176,18 @@ impl WordReducer {
         form
     }
 
+    /// Like [`WordReducer::form_of_decimals`], in parallel chunks of about `chunk_words` limbs.
+    pub fn form_of_decimals_in_chunks(&self, digits: &[u8], chunk_words: usize) -> u64 {
+        if digits.len() <= 2 * WORD_DIGITS * chunk_words {
+            return self.form_of_decimals(digits);
+        }
+        let (high, low) = digits.split_at(digits.len() / 2);
+        let weight = self.modulus.power(self.modulus.montgomery_form(10), low.len() as u64);
+        let form = |part| self.form_of_decimals_in_chunks(part, chunk_words);
+        let (high, low) = join(|| form(high), || form(low));
+        self.modulus.add(self.modulus.product(high, weight), low)
+    }
+
     /// Appends 16 decimal digits: returns the residue of `form * 10^16 + word`.
     #[inline]
     fn with_decimals(&self, form: u64, word: u64) -> u64 {

@@ -11,7 +11,9 @@ use wire::formula::Formula;
 
 use crate::{audit::Witness, kinds};
 
-pub use crate::kinds::{EXPRESSION_BYTES, EngineError, run_reports, run_scan};
+pub use crate::kinds::{
+    EXPRESSION_BYTES, EngineError, resume_scan, run_reports, run_scan, with_scan_checkpoints,
+};
 pub use arithmetic::cpu::cpu_name;
 
 /// Computes a task on the caller's rayon pool.

@@ -64,7 +64,6 @@ pub trait Accelerator {
 /// The most that the next call of [`Accelerator::run`] takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchShape {
-    /// At most 2^20.
     pub run_length: u32,
     pub runs: usize,
     pub points: u64,

@@ -42,7 +42,7 @@ use crate::{
 };
 
 /// The state of a task's scan, from which it can resume.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ScanProgress {
     /// The last may be incomplete.
     pub blocks: Vec<ScannedBlock>,

@@ -48,8 +48,8 @@ const CHUNK_RUNS_MAX: usize = 1 << 10;
 const BATCH_TIME: Duration = Duration::from_millis(100);
 /// An accelerator gets the wide routine once it defers more than one in this many runs.
 const DEFERRED_SHARE_MAX: usize = 8;
-/// The CPU first looks for the hits of an accelerator's run in this many times the points that should have them.
-const LISTING_MARGIN: u64 = 32;
+/// The CPU first looks for the hits of an accelerator's run in these multiples of the points that should have them.
+const LISTING_MARGINS: [u64; 2] = [3, 32];
 
 /// The points below a guard that is not settled are evaluated so many at a time.
 const DOUBTFUL_BATCH: BatchShape = BatchShape { run_length: 1 << 10, runs: 1 << 10, points: 1 << 10 };
@@ -129,8 +129,7 @@ impl ScanTuning {
             let sieved = self.tiers.sieved_points();
             // Each chunk pays for the start of its sieve, so few of them should be short.
             let growth = if sieved.is_some() && 32 * elapsed < BATCH_TIME { 32 } else { 4 };
-            let most = sieved.map_or(CHUNK_POINTS_MAX, |points| *points.end());
-            self.chunk_points = (self.chunk_points * growth).min(most);
+            self.chunk_points = (self.chunk_points * growth).min(chunk_points_max(&self.tiers));
         } else if elapsed > 4 * BATCH_TIME && self.chunk_points >= 2 * least {
             self.chunk_points /= 2;
         }
@@ -387,7 +386,7 @@ impl<'s> BlockScanner<'s> {
         accelerator: &A,
     ) -> Result<Vec<PointRunReport>, A::Error> {
         let chunks = self.chunk_scanner(tuning, 0);
-        let on_cpu = |run: &PointRun| report_on_cpu(chunks, &tuning.rows_of(run));
+        let on_cpu = |run: &PointRun| report_on_cpu(chunks, tuning.rows_of(run));
         let routines = &tuning.tiers.routines;
         let mut reports = accelerator.run(&routines[tuning.accelerated], runs, &on_cpu)?;
         assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
@@ -439,8 +438,8 @@ impl<'s> BlockScanner<'s> {
     ) -> Result<(), Cancelled> {
         let chunks = self.chunk_scanner(tuning, listed_max.saturating_sub(part.listed.len()));
         let first_end = AtomicUsize::new(usize::MAX);
-        let scan = |index, runs: &[PointRun]| {
-            chunks.scan(runs).inspect(|computed| {
+        let noted = |index, scanned: Result<ScanPart, Cancelled>| {
+            scanned.inspect(|computed| {
                 if computed.end.is_some() {
                     first_end.fetch_min(index, Ordering::Relaxed);
                 }
@@ -450,22 +449,29 @@ impl<'s> BlockScanner<'s> {
             BatchPiece::Settled(totals) => Ok(ScanPart { totals, ..ScanPart::default() }),
             // An earlier piece has ended the scan.
             _ if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
-            BatchPiece::Open(runs) => scan(index, runs),
-            BatchPiece::Returned(run) => scan(index, &tuning.rows_of(run)),
+            BatchPiece::Open(runs) => noted(index, chunks.scan(runs)),
+            BatchPiece::Returned(run) => noted(index, scan_rows(chunks, tuning.rows_of(run))),
             BatchPiece::Unlisted { run, totals, wanted } => {
                 let expected = u64::from(run.length).div_ceil(totals.hits) * wanted;
-                let length = u32::try_from(LISTING_MARGIN * expected).unwrap_or(u32::MAX);
-                if length < run.length / 2 {
-                    let start = chunks.scan(&tuning.rows_of(&PointRun { length, ..run.clone() }))?;
+                let lengths =
+                    LISTING_MARGINS.map(|margin| u32::try_from(margin * expected).unwrap_or(u32::MAX));
+                for length in lengths.into_iter().filter(|length| *length < run.length / 2) {
+                    let start = scan_rows(chunks, tuning.rows_of(&PointRun { length, ..run.clone() }))?;
                     if start.listed.len() as u64 >= wanted && is_settled(&start) {
                         return Ok(ScanPart { totals, listed: start.listed, ..ScanPart::default() });
                     }
                 }
-                scan(index, &tuning.rows_of(run))
+                noted(index, scan_rows(chunks, tuning.rows_of(run)))
             }
         };
-        let computed: Vec<Result<ScanPart, Cancelled>> =
-            pieces.into_par_iter().inspect(note_helpers()).enumerate().map(compute).collect();
+        // An accelerator usually leaves too little to wake other threads for.
+        let is_shared =
+            pieces.iter().filter(|piece| !matches!(piece, BatchPiece::Settled(_))).nth(1).is_some();
+        let computed: Vec<Result<ScanPart, Cancelled>> = if is_shared {
+            pieces.into_par_iter().inspect(note_helpers()).enumerate().map(compute).collect()
+        } else {
+            pieces.into_iter().enumerate().map(compute).collect()
+        };
         for next in computed {
             part.append(self.scan.goal, next?, listed_max);
         }
@@ -484,8 +490,23 @@ fn is_settled(part: &ScanPart) -> bool {
     part.end.is_none() && part.unsettled.is_none()
 }
 
-fn report_on_cpu(chunks: ChunkScanner<'_>, rows: &[PointRun]) -> Result<PointRunReport, Cancelled> {
-    let part = chunks.scan(rows)?;
+fn chunk_points_max(tiers: &RoutineTiers) -> u32 {
+    tiers.sieved_points().map_or(CHUNK_POINTS_MAX, |points| *points.end())
+}
+
+/// Scans the rows of an accelerator's run, which may be longer than a chunk.
+fn scan_rows(chunks: ChunkScanner<'_>, rows: Vec<PointRun>) -> Result<ScanPart, Cancelled> {
+    let mut part = ScanPart::default();
+    for runs in in_chunks(rows, chunk_points_max(chunks.tiers).into()) {
+        if part.end.is_none() {
+            part.append(chunks.goal, chunks.scan(&runs)?, chunks.listed_max);
+        }
+    }
+    Ok(part)
+}
+
+fn report_on_cpu(chunks: ChunkScanner<'_>, rows: Vec<PointRun>) -> Result<PointRunReport, Cancelled> {
+    let part = scan_rows(chunks, rows)?;
     Ok(if is_settled(&part) { PointRunReport::Settled(part.totals) } else { PointRunReport::Ends })
 }
 

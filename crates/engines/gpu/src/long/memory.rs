@@ -13,6 +13,7 @@ use crate::{
     device::Device,
     receipt::{self, RECEIPT_BYTES},
     shader::Shader,
+    watch::DriverCall,
 };
 
 /// The distance between the parameters of two dispatches, which satisfies every adapter's alignment.
@@ -72,6 +73,8 @@ impl MemorySizes {
 #[derive(Debug)]
 pub(super) struct LongMemory {
     pub(super) sizes: MemorySizes,
+    /// For the known-answer tests: whether short transforms have three passes too.
+    pub(super) has_short_passes: bool,
     pub(super) numbers: wgpu::Buffer,
     pub(super) parameters: wgpu::Buffer,
     /// All dispatches of a submission sign this one receipt.
@@ -108,6 +111,7 @@ impl LongMemory {
         layout: &wgpu::BindGroupLayout,
         sizes: MemorySizes,
     ) -> Option<Self> {
+        let _call = DriverCall::begin();
         let copied = BufferUsages::STORAGE | BufferUsages::COPY_DST | BufferUsages::COPY_SRC;
         let memory_words = u64::from(sizes.room.memory_words);
         let scratch_words = u64::from(sizes.transform_words) + records_words(memory_words);
@@ -122,7 +126,7 @@ impl LongMemory {
             device.queue().write_buffer(&buffer, 0, bytemuck::cast_slice(words));
             buffer
         };
-        let twists = table(&TABLES.twists, BufferUsages::STORAGE);
+        let roots = table(&TABLES.roots, BufferUsages::STORAGE);
         let fields = table(&TABLES.fields, BufferUsages::UNIFORM);
         let parameters = device.buffer(
             (4 * SLOTS * SLOT_WORDS) as u64,
@@ -134,7 +138,7 @@ impl LongMemory {
             offset: 0,
             size: NonZeroU64::new(4 * WORK_WORDS as u64),
         };
-        let whole = [&twists, &numbers, &scratch, &fields].map(wgpu::Buffer::as_entire_binding);
+        let whole = [&roots, &numbers, &scratch, &fields].map(wgpu::Buffer::as_entire_binding);
         let resources = std::iter::once(wgpu::BindingResource::Buffer(slot)).chain(whole);
         let entries =
             (0..).zip(resources).map(|(binding, resource)| wgpu::BindGroupEntry { binding, resource });
@@ -145,6 +149,14 @@ impl LongMemory {
             layout,
             entries: &entries,
         });
-        Some(Self { sizes, numbers, parameters, receipt, readback: None, bind_group })
+        Some(Self {
+            sizes,
+            has_short_passes: false,
+            numbers,
+            parameters,
+            receipt,
+            readback: None,
+            bind_group,
+        })
     }
 }

@@ -9,16 +9,16 @@ mod primes;
 mod runner;
 
 use std::{
-    fmt::Debug,
     ops::Range,
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
 };
 
 use arithmetic::card::{CardError, CardOperation, CardProgress, CardRoom, CardSpan, LongCard, ProductSum};
 
+pub(crate) use self::runner::KERNELS_NAME;
 use self::{
     memory::{LongMemory, MemorySizes},
-    runner::{KERNELS_NAME, LongKernels},
+    runner::LongKernels,
 };
 use crate::{GpuEngine, adapter::GpuAdapter, fault::GpuError, vulkan};
 
@@ -33,39 +33,36 @@ pub(super) struct LongState {
     product_memory: Mutex<Option<LongMemory>>,
 }
 
-/// Lends an engine to one computation.
-pub trait EngineLoan: Debug + Send {
-    fn engine(&self) -> &GpuEngine;
-
-    /// The most memory that the computation may take of the card.
-    fn spare_bytes(&self) -> u64;
-
-    /// Called when the engine has left service.
-    fn report(&self, error: &GpuError);
-}
-
-/// Holds the long integers of one computation on a GPU.
+/// Holds the long integers of one computation on a GPU. If it stops, [`GpuEngine::first_fault`] has the cause.
 #[derive(Debug)]
 pub struct GpuCard {
-    loan: Box<dyn EngineLoan>,
+    engine: Arc<GpuEngine>,
+    /// The most memory that the computation may take of the card.
+    spare_bytes: u64,
     memory: Option<LongMemory>,
 }
 
 impl GpuCard {
-    pub fn new(loan: impl EngineLoan + 'static) -> Self {
-        Self { loan: Box::new(loan), memory: None }
+    pub fn new(engine: Arc<GpuEngine>, spare_bytes: u64) -> Self {
+        Self { engine, spare_bytes, memory: None }
+    }
+
+    /// Returns the error for [`LongCard::reject`].
+    pub fn rejection(device: &str) -> GpuError {
+        GpuError::Mismatch {
+            device: device.to_owned(),
+            kernel: KERNELS_NAME,
+            difference: "two results failed their check modulo a prime".to_owned(),
+        }
     }
 }
 
 impl LongCard for GpuCard {
     fn reserve(&mut self, product_words: u64) -> CardRoom {
-        let GpuEngine { device, long, .. } = self.loan.engine();
+        let GpuEngine { device, long, .. } = &*self.engine;
         self.memory = None;
-        if product_words > 0 {
-            match device.check().and_then(|()| long.kernels.compile_all(device)) {
-                Ok(()) => self.memory = long.kernels.allocate(device, product_words, self.loan.spare_bytes()),
-                Err(error) => self.loan.report(&error),
-            }
+        if product_words > 0 && device.check().is_ok() {
+            self.memory = long.kernels.allocate(device, product_words, self.spare_bytes);
         }
         self.memory.as_ref().map(|memory| memory.sizes.room).unwrap_or_default()
     }
@@ -77,26 +74,11 @@ impl LongCard for GpuCard {
         progress: CardProgress<'_>,
     ) -> Result<Vec<Vec<u32>>, CardError> {
         let memory = self.memory.as_mut().ok_or(CardError::Stopped)?;
-        self.loan.engine().run_long(memory, operations, reads, progress).map_err(|error| {
-            if error.ends_service() {
-                self.loan.report(&error);
-            }
-            CardError::Stopped
-        })
-    }
-
-    fn warn(&mut self) {
-        let device = self.loan.engine().device_name();
-        tracing::warn!(device, "a GPU's result failed its check modulo a prime, and is computed again");
+        self.engine.run_long(memory, operations, reads, progress).map_err(|_| CardError::Stopped)
     }
 
     fn reject(&mut self) {
-        let device = &self.loan.engine().device;
-        self.loan.report(&device.fail(GpuError::Mismatch {
-            device: device.name().to_owned(),
-            kernel: KERNELS_NAME,
-            difference: "two results failed their check modulo a prime".to_owned(),
-        }));
+        self.engine.device.fail(Self::rejection(self.engine.device_name()));
     }
 }
 
@@ -151,6 +133,28 @@ impl GpuEngine {
         let Some(memory) = memory.as_mut().filter(|_| !a.is_empty() && !b.is_empty()) else {
             return Ok(None);
         };
+        self.product_in(memory, a, b).map(Some)
+    }
+
+    /// Like [`GpuEngine::long_product`], with as many passes as a far longer product has.
+    pub(crate) fn product_in_short_passes(&self, a: &[u64], b: &[u64]) -> Result<Vec<u64>, GpuError> {
+        let device = self.device_name().to_owned();
+        if self.product_words_max().is_none() {
+            return Err(GpuError::Invalid {
+                device,
+                reason: "its limits are too low for long integers".to_owned(),
+            });
+        }
+        let words = 2 * (a.len() + b.len()) as u64;
+        let memory = self.long.kernels.allocate(&self.device, words, u64::MAX);
+        let memory = memory.filter(|memory| u64::from(memory.sizes.room.product_words) >= words);
+        let mut memory = memory.ok_or(GpuError::OutOfMemory { device })?;
+        memory.has_short_passes = true;
+        self.product_in(&mut memory, a, b)
+    }
+
+    fn product_in(&self, memory: &mut LongMemory, a: &[u64], b: &[u64]) -> Result<Vec<u64>, GpuError> {
+        let words = u32::try_from(2 * (a.len() + b.len())).expect("the product fits the memory");
         let stride = words.next_multiple_of(4);
         let span =
             |index: u32, words| CardSpan { address: index * stride, stride, words, count: 1, padding: 0 };
@@ -171,7 +175,7 @@ impl GpuEngine {
                 add(&mut product[factor.len()..], other);
             }
         }
-        Ok(Some(product))
+        Ok(product)
     }
 }
 

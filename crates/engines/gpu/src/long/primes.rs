@@ -7,8 +7,9 @@
 use std::sync::LazyLock;
 
 pub(super) const POINTS_LOG2_MAX: u32 = 26;
-/// Must match `long/transform.wgsl`.
-const TWISTS_LOG2: u32 = 11;
+/// These must match `long/transform.wgsl`.
+const NODES_LOG2: u32 = 8;
+const DIGIT_BITS: u32 = 9;
 
 /// A prime `k 2^26 + 1` and a quadratic non-residue modulo it.
 struct Prime {
@@ -48,15 +49,36 @@ impl Prime {
         word((a << 32) / self.modulus)
     }
 
-    /// Returns the shaders' `W[j 2^step_log2]` for j below `2^count_log2`, as powers of `generator`.
-    fn roots(&self, generator: u64, step_log2: u32, count_log2: u32) -> Vec<u64> {
+    /// Returns the shaders' `W[j]` for j below `2^count_log2`, as powers of `generator`.
+    fn roots(&self, generator: u64, count_log2: u32) -> Vec<u64> {
         let mut roots = vec![1];
-        for k in step_log2..step_log2 + count_log2 {
+        for k in 0..count_log2 {
             let factor = self.power(generator, (self.modulus - 1) >> (k + 2));
             let upper: Vec<u64> = roots.iter().map(|root| self.product(*root, factor)).collect();
             roots.extend(upper);
         }
         roots
+    }
+
+    /// Appends the vectors that the shaders' `roots_at` reads.
+    fn append_node_roots(&self, generator: u64, words: &mut Vec<u32>) {
+        let roots = self.roots(generator, NODES_LOG2 + 3);
+        let vectors: [fn(usize) -> [usize; 4]; 4] = [
+            |node| [node, 2 * node, 2 * node + 1, 0],
+            |node| [0, 1, 2, 3].map(|child| 4 * node + child),
+            |node| [0, 2, 4, 6].map(|child| 8 * node + child),
+            |node| [1, 3, 5, 7].map(|child| 8 * node + child),
+        ];
+        for indices in vectors {
+            let chosen = (0..1 << NODES_LOG2).flat_map(indices).map(|index| roots[index]);
+            words.extend(chosen.clone().map(word));
+            words.extend(chosen.map(|root| self.quotient(root)));
+        }
+    }
+
+    /// Returns `W[2^24]^exponent 2^32`.
+    fn root_power(&self, exponent: u64) -> u32 {
+        word(self.montgomery(self.power(self.nonresidue, (self.modulus >> POINTS_LOG2_MAX) * exponent)))
     }
 
     /// Encodes the shaders' `Field`.
@@ -65,7 +87,7 @@ impl Prime {
         // The square of `k 2^26` vanishes modulo 2^32.
         let inverse = 2_u32.wrapping_sub(modulus);
         let mut words = vec![modulus, inverse, word(self.montgomery(1)), self.quotient(1)];
-        let roots = self.roots(generator, 0, 3);
+        let roots = self.roots(generator, 3);
         for parity in 0..2 {
             let roots = roots[parity..].iter().step_by(2);
             words.extend(roots.clone().map(|root| word(*root)));
@@ -75,22 +97,25 @@ impl Prime {
     }
 }
 
-/// The shaders' `fields` and `twists`.
+/// The shaders' `fields` and `tables`.
 pub(super) struct TransformTables {
     pub(super) fields: Vec<u32>,
-    pub(super) twists: Vec<u32>,
+    pub(super) roots: Vec<u32>,
 }
 
 pub(super) static TABLES: LazyLock<TransformTables> = LazyLock::new(|| {
-    let mut tables = TransformTables { fields: Vec::new(), twists: Vec::new() };
+    let mut tables = TransformTables { fields: Vec::new(), roots: Vec::new() };
     for is_inverse in [false, true] {
         for prime in &PRIMES {
             let generator = prime.power(prime.nonresidue, if is_inverse { prime.modulus - 2 } else { 1 });
             tables.fields.extend(prime.field(generator));
-            for step_log2 in [3, 3 + TWISTS_LOG2] {
-                let roots = prime.roots(generator, step_log2, TWISTS_LOG2);
-                tables.twists.extend(roots.into_iter().map(|root| word(prime.montgomery(root))));
-            }
+            prime.append_node_roots(generator, &mut tables.roots);
+        }
+    }
+    for place in 0..3 {
+        for digit in 0..1 << DIGIT_BITS {
+            tables.roots.extend(PRIMES.iter().map(|prime| prime.root_power(digit << (DIGIT_BITS * place))));
+            tables.roots.push(0);
         }
     }
     tables

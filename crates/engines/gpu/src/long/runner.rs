@@ -1,13 +1,13 @@
 //! Submits the passes of operations on long integers.
 //!
 //! A submission holds as many dispatches as take a tenth of a second at the measured pace, and a pass that takes longer
-//! is cut. The next submission begins only once the receipt has counted every invocation of this one.
+//! is cut. The host records the next submission while the card works, and submits it once the receipt has counted every
+//! invocation of this one.
 
 use std::{
     collections::BTreeMap,
     ops::Range,
     sync::{Mutex, MutexGuard, OnceLock, PoisonError},
-    time::Instant,
 };
 
 use arithmetic::{
@@ -20,19 +20,25 @@ use super::{
     passes::{KernelPass, PassPlanner},
 };
 use crate::{
-    device::{Device, DeviceDrill},
+    device::{Device, DeviceDrill, PendingSubmission},
     fault::GpuError,
+    gentle::Stopwatch,
     kernel::KernelKey,
     pace::Pace,
     receipt::RECEIPT_BYTES,
+    watch::DriverCall,
 };
 
 const _: () = assert!(cfg!(target_endian = "little"), "words are copied to the card as they are");
 
 /// The name of the kernels in messages.
-pub(super) const KERNELS_NAME: &str = "long integers";
+pub(crate) const KERNELS_NAME: &str = "long integers";
 /// Enough for the summaries of an operation.
 const READBACK_BYTES_MIN: u64 = 64 * 1024;
+
+/// An idle card gets its first dispatches as soon as they cost this much. That keeps the fastest card busy for longer
+/// than a round trip takes.
+const EARLY_COST_MIN: u32 = 1 << 21;
 
 /// What the computations on one device share.
 #[derive(Debug, Default)]
@@ -58,13 +64,6 @@ impl LongKernels {
         Ok(pipeline)
     }
 
-    /// Compiles all kernels for long integers, so that a compiler that fails costs no finished work.
-    pub(super) fn compile_all(&self, device: &Device) -> Result<(), GpuError> {
-        let mut own =
-            KernelKey::all().into_iter().filter(|kernel| kernel.shader().name().starts_with("long_"));
-        own.try_for_each(|kernel| self.pipeline(device, kernel).map(drop))
-    }
-
     fn pace(&self) -> MutexGuard<'_, Pace> {
         self.pace.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -85,7 +84,7 @@ impl LongKernels {
         progress: CardProgress<'_>,
     ) -> Result<Vec<Vec<u32>>, GpuError> {
         device.check()?;
-        let plans: Vec<_> = operations.iter().map(|operation| plan(operation, memory.sizes)).collect();
+        let plans: Vec<_> = operations.iter().map(|operation| plan(operation, memory)).collect();
         let total_cost =
             plans.iter().flatten().map(|pass| u64::from(pass.groups[0]) * u64::from(row_cost(pass))).sum();
         let mut run = LongRun {
@@ -95,6 +94,7 @@ impl LongKernels {
             progress,
             dispatches: Vec::new(),
             pending_cost: 0,
+            running: None,
             finished_cost: 0,
             total_cost,
         };
@@ -106,19 +106,24 @@ impl LongKernels {
                 run.add(pass)?;
             }
         }
-        run.submit(reads)
+        run.submit(reads)?;
+        run.finish(reads)
     }
 }
 
-fn plan(operation: &CardOperation, sizes: MemorySizes) -> Vec<KernelPass> {
-    let mut planner = PassPlanner { passes: Vec::new(), transform_words: sizes.transform_words };
+fn plan(operation: &CardOperation, memory: &LongMemory) -> Vec<KernelPass> {
+    let mut planner = PassPlanner {
+        passes: Vec::new(),
+        transform_words: memory.sizes.transform_words,
+        has_short_passes: memory.has_short_passes,
+    };
     match operation {
         CardOperation::Write { .. } => {}
         CardOperation::Products { factors, sums } => planner.products(factors, sums),
-        CardOperation::Sum { addends, result } => planner.sum(addends, *result),
-        CardOperation::Polynomial { coefficients, result } => planner.polynomial(*coefficients, *result),
+        CardOperation::Sums(sums) => planner.sums(sums),
+        CardOperation::Polynomials(polynomials) => planner.polynomials(polynomials),
         CardOperation::Decimals { fractions, result } => planner.decimals(*fractions, *result),
-        CardOperation::Summary { number, plan, result } => planner.summary(*number, *plan, *result),
+        CardOperation::Summaries { numbers, plan } => planner.summaries(numbers, *plan),
     }
     planner.passes
 }
@@ -135,6 +140,14 @@ struct LongDispatch<'r> {
     rows: Range<u32>,
 }
 
+struct RunningSubmission {
+    submission: PendingSubmission,
+    readback: wgpu::Buffer,
+    readback_bytes: u64,
+    cost: u32,
+    stopwatch: Stopwatch,
+}
+
 struct LongRun<'r> {
     device: &'r Device,
     kernels: &'r LongKernels,
@@ -143,6 +156,7 @@ struct LongRun<'r> {
     /// The dispatches of the next submission, and their cost.
     dispatches: Vec<LongDispatch<'r>>,
     pending_cost: u32,
+    running: Option<RunningSubmission>,
     finished_cost: u64,
     total_cost: u64,
 }
@@ -153,6 +167,7 @@ impl<'r> LongRun<'r> {
         if !self.dispatches.is_empty() {
             self.submit(&[])?;
         }
+        let _call = DriverCall::begin();
         self.device.queue().write_buffer(
             &self.memory.numbers,
             4 * u64::from(address),
@@ -163,11 +178,18 @@ impl<'r> LongRun<'r> {
 
     fn add(&mut self, pass: &'r KernelPass) -> Result<(), GpuError> {
         let pipeline = self.kernels.pipeline(self.device, pass.kernel)?;
+        if self.running.is_none() && self.pending_cost >= EARLY_COST_MIN {
+            self.submit(&[])?;
+        }
         let rows_max = self.device.workgroups_max();
         let mut first = 0;
         while first < pass.groups[0] {
-            let affordable = self.kernels.pace().items().saturating_sub(self.pending_cost) / row_cost(pass);
-            if (affordable == 0 && !self.dispatches.is_empty()) || self.dispatches.len() + 1 == SLOTS {
+            let pace = self.kernels.pace().items();
+            let affordable = pace.saturating_sub(self.pending_cost) / row_cost(pass);
+            // A pass is not cut to fill up a submission that is half full.
+            let rows_wanted = if self.pending_cost >= pace / 2 { pass.groups[0] - first } else { 1 };
+            if (affordable < rows_wanted && !self.dispatches.is_empty()) || self.dispatches.len() + 1 == SLOTS
+            {
                 self.submit(&[])?;
                 continue;
             }
@@ -183,9 +205,11 @@ impl<'r> LongRun<'r> {
         Ok(())
     }
 
-    /// Runs the pending dispatches, checks their receipt, and returns the words at `reads`.
-    fn submit(&mut self, reads: &[Range<u32>]) -> Result<Vec<Vec<u32>>, GpuError> {
+    /// Submits the pending dispatches, and the copies of `reads`.
+    fn submit(&mut self, reads: &[Range<u32>]) -> Result<(), GpuError> {
+        let _call = DriverCall::begin();
         if !(self.progress)(1000 * self.finished_cost / self.total_cost.max(1)) {
+            self.finish(&[])?;
             return Err(Cancelled.into());
         }
         let device = self.device;
@@ -219,13 +243,33 @@ impl<'r> LongRun<'r> {
         }
         encoder.copy_buffer_to_buffer(&memory.receipt, 0, &readback, offset, RECEIPT_BYTES);
 
-        let started = Instant::now();
-        let slice = readback.slice(..read_bytes + RECEIPT_BYTES);
-        let submission = device.submit(encoder, KERNELS_NAME, ticket, &slice)?;
-        let view = device.wait_for(&submission, &slice)?;
-        self.kernels.pace().record(self.pending_cost, started.elapsed());
-        self.finished_cost += u64::from(std::mem::take(&mut self.pending_cost));
+        let commands = encoder.finish();
+        self.finish(&[])?;
+        let stopwatch = Stopwatch::start();
+        let readback_bytes = read_bytes + RECEIPT_BYTES;
+        let submission = device.submit(commands, KERNELS_NAME, ticket, &readback.slice(..readback_bytes))?;
+        let cost = std::mem::take(&mut self.pending_cost);
         self.dispatches.clear();
+        self.running = Some(RunningSubmission { submission, readback, readback_bytes, cost, stopwatch });
+        // A shorter submission is worth more as a measure of the pace for the next one.
+        if reads.is_empty() && cost < EARLY_COST_MIN {
+            self.finish(&[])?;
+        }
+        Ok(())
+    }
+
+    /// Waits for the running submission, checks its receipt, and returns the words at its `reads`.
+    fn finish(&mut self, reads: &[Range<u32>]) -> Result<Vec<Vec<u32>>, GpuError> {
+        let Some(RunningSubmission { submission, readback, readback_bytes, cost, stopwatch }) =
+            self.running.take()
+        else {
+            return Ok(Vec::new());
+        };
+        let _call = DriverCall::begin();
+        let device = self.device;
+        let view = device.wait_for(&submission, &readback.slice(..readback_bytes))?;
+        self.kernels.pace().record(cost, stopwatch.elapsed());
+        self.finished_cost += u64::from(cost);
 
         let mut rest = &view[..];
         let mut all = Vec::new();

@@ -5,7 +5,7 @@ use std::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use arithmetic::control::{Cancelled, Control};
@@ -21,7 +21,7 @@ use super::{
     layout::RunForm,
     sizing::{DispatchMeasures, points_of},
 };
-use crate::{GpuEngine, fault::GpuError};
+use crate::{GpuEngine, fault::GpuError, gentle::Stopwatch};
 
 /// A result is the GPU's only if it has settled this many points for each that it left to the CPU.
 const SETTLED_PER_DEFERRED_MIN: u64 = 3;
@@ -112,9 +112,6 @@ impl<'a> GpuAccelerator<'a> {
             }
             Err(mismatch(&self.engine.device, difference(&runs[index], found, &expected)))
         };
-        let hits = |report: &PointRunReport| {
-            if let PointRunReport::Settled(totals) = report { totals.hits } else { 0 }
-        };
         let are_hits_rare = reports.iter().map(hits).sum::<u64>() <= reports.len() as u64;
         let first_hit = reports.iter().position(|report| hits(report) > 0).filter(|_| are_hits_rare);
         let end = reports.iter().position(|report| *report == PointRunReport::Ends);
@@ -163,7 +160,7 @@ impl Accelerator for GpuAccelerator<'_> {
         self.control.check()?;
         let kernel = self.kernel(routine)?;
         let size = kernel.sizing().size(runs);
-        let start = Instant::now();
+        let start = Stopwatch::start();
         let dispatched = dispatch(&self.engine.device, &kernel, runs, size, Some(self.control))?;
         let elapsed = start.elapsed();
         let mut reports = dispatched.reports;
@@ -172,6 +169,7 @@ impl Accelerator for GpuAccelerator<'_> {
             elapsed,
             runs: runs.len(),
             deferred_runs: reports.iter().filter(|report| **report == PointRunReport::Deferred).count(),
+            hits: reports.iter().map(hits).sum(),
             costs: dispatched.costs,
         });
         self.returned.fetch_add(dispatched.costs.returned_pieces, Ordering::Relaxed);
@@ -241,14 +239,29 @@ impl GpuEngine {
         routine: &Routine,
         runs: &[PointRun],
     ) -> Result<Vec<PointRunReport>, GpuError> {
+        self.run_in_pieces(routine, runs, u32::MAX)
+    }
+
+    /// Like [`GpuEngine::run_long_pieces`], with at most `invocation_points` for each invocation of a piece.
+    pub(crate) fn run_in_pieces(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+        invocation_points: u32,
+    ) -> Result<Vec<PointRunReport>, GpuError> {
         let kernel = self.scan_kernel(routine, &RunForm::Long)?;
-        let size = kernel.sizing().longest(runs);
+        let mut size = kernel.sizing().longest(runs);
+        size.invocation_points = size.invocation_points.min(invocation_points);
         Ok(dispatch(&self.device, &kernel, runs, size, None)?.reports)
     }
 
     fn scan_kernel(&self, routine: &Routine, form: &RunForm) -> Result<Arc<ScanKernel>, GpuError> {
         self.scan_kernels.kernel(&self.device, routine, form)?.ok_or(GpuError::NoKernel)
     }
+}
+
+fn hits(report: &PointRunReport) -> u64 {
+    if let PointRunReport::Settled(totals) = report { totals.hits } else { 0 }
 }
 
 fn difference(run: &PointRun, found: &PointRunReport, expected: &PointRunReport) -> String {

@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
-/// The time of a dispatch whose workgroups all use up their budgets. Watchdogs allow 2 s.
-const FULL_DISPATCH_TIME: Duration = Duration::from_millis(300);
+use crate::pace::target_duration;
+
 /// The largest budget. A workgroup alone cannot use a whole card, and takes up to about four cycles for a step.
 pub(super) const WORKGROUP_STEPS_MAX: u32 = 1 << 27;
+
+/// The time of a dispatch whose workgroups all use up their budgets. Watchdogs allow 2 s.
+fn full_dispatch_time() -> Duration {
+    3 * target_duration()
+}
 
 /// The steps that all workgroups of a dispatch may take together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,8 +39,8 @@ impl StepBudget {
 
     /// A short dispatch may be mostly overhead, so only one that took too long lowers the budget.
     pub(super) fn record(&mut self, steps: u64, elapsed: Duration) {
-        let measured = u128::from(steps) * FULL_DISPATCH_TIME.as_nanos() / elapsed.as_nanos().max(1);
-        let least = if elapsed > FULL_DISPATCH_TIME { Self::default() } else { *self };
+        let measured = u128::from(steps) * full_dispatch_time().as_nanos() / elapsed.as_nanos().max(1);
+        let least = if elapsed > full_dispatch_time() { Self::default() } else { *self };
         self.steps = u64::try_from(measured).unwrap_or(u64::MAX).max(least.steps);
     }
 }
@@ -47,13 +52,13 @@ mod tests {
     #[test]
     fn the_budget_follows_the_best_rate_until_a_dispatch_takes_too_long() {
         let mut budget = StepBudget::default();
-        budget.record(1 << 30, FULL_DISPATCH_TIME / 4);
+        budget.record(1 << 30, full_dispatch_time() / 4);
         assert_eq!(budget.steps, 1 << 32);
-        budget.record(1000, FULL_DISPATCH_TIME / 4);
+        budget.record(1000, full_dispatch_time() / 4);
         assert_eq!(budget.steps, 1 << 32);
-        budget.record(1 << 32, FULL_DISPATCH_TIME * 2);
+        budget.record(1 << 32, full_dispatch_time() * 2);
         assert_eq!(budget.steps, 1 << 31);
-        budget.record(1000, FULL_DISPATCH_TIME * 2);
+        budget.record(1000, full_dispatch_time() * 2);
         assert_eq!(budget, StepBudget::default());
     }
 

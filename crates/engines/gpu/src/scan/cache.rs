@@ -2,12 +2,17 @@
 
 use std::{
     collections::VecDeque,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
 use evaluator::routine::Routine;
 
-use super::{generate::ScanShader, layout::RunForm, sizing::ScanSizing};
+use super::{
+    generate::{LaneSchedule, ScanShader},
+    layout::RunForm,
+    primes::CardPrimes,
+    sizing::ScanSizing,
+};
 use crate::{device::Device, fault::GpuError};
 
 /// The name of every generated kernel in messages.
@@ -18,6 +23,8 @@ const ROUTINES_MAX: usize = 64;
 pub(super) struct ScanKernel {
     pub(super) shader: ScanShader,
     pub(super) pipeline: wgpu::ComputePipeline,
+    /// Only a queued kernel has them.
+    pub(super) primes: Option<Arc<CardPrimes>>,
     sizing: Mutex<ScanSizing>,
 }
 
@@ -30,7 +37,7 @@ impl ScanKernel {
 #[derive(Debug, Clone)]
 enum KernelState {
     Compiled(Arc<ScanKernel>),
-    /// The routine has no shader, or its compilation missed the deadline.
+    /// The routine has no shader.
     Unavailable,
 }
 
@@ -51,8 +58,8 @@ struct KnownKernel {
 pub(crate) struct ScanKernels {
     /// The most recently used is the first.
     states: Mutex<VecDeque<KnownKernel>>,
-    /// Locked during a compilation. The compiling thread holds a clone, even after its deadline.
-    compiler: Mutex<Arc<()>>,
+    compiling: Mutex<()>,
+    primes: OnceLock<Arc<CardPrimes>>,
 }
 
 impl ScanKernels {
@@ -77,33 +84,19 @@ impl ScanKernels {
             self.set_state(routine, form, KernelState::Compiled(Arc::clone(&kernel)));
             return Ok(Some(kernel));
         }
-        let compiler = self.compiler.lock().unwrap_or_else(PoisonError::into_inner);
+        let _compiling = self.compiling.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(state) = self.state(routine, form) {
             return Ok(state.kernel());
         }
-        // A compiler that missed its deadline cannot be stopped, so no other is started while it runs.
-        if Arc::strong_count(&compiler) > 1 {
-            return Ok(None);
-        }
-        match device.compile_generated(KERNEL_NAME, shader.source().to_owned(), Arc::clone(&compiler)) {
-            Ok(pipeline) => {
-                let sizing = Mutex::new(ScanSizing::new(
-                    u32::try_from(shader.loops).unwrap_or(u32::MAX),
-                    shader.schedule(),
-                ));
-                let kernel = Arc::new(ScanKernel { shader, pipeline, sizing });
-                self.set_state(routine, form, KernelState::Compiled(Arc::clone(&kernel)));
-                Ok(Some(kernel))
-            }
-            Err(GpuError::SlowCompiler { device, waited_s }) => {
-                tracing::warn!(
-                    "{device} did not compile a statement's shader within {waited_s} s; the CPU takes it"
-                );
-                self.set_state(routine, form, KernelState::Unavailable);
-                Ok(None)
-            }
-            Err(error) => Err(device.fail(error)),
-        }
+        let primes = (shader.schedule() == LaneSchedule::Queued)
+            .then(|| Arc::clone(self.primes.get_or_init(|| Arc::new(CardPrimes::new(device)))));
+        let layout = primes.as_ref().map_or(device.layout(), |primes| &primes.layout);
+        let pipeline = device.compile_source(KERNEL_NAME, shader.source().to_owned(), Vec::new(), layout)?;
+        let sizing =
+            Mutex::new(ScanSizing::new(u32::try_from(shader.loops).unwrap_or(u32::MAX), shader.schedule()));
+        let kernel = Arc::new(ScanKernel { shader, pipeline, primes, sizing });
+        self.set_state(routine, form, KernelState::Compiled(Arc::clone(&kernel)));
+        Ok(Some(kernel))
     }
 
     fn state(&self, routine: &Routine, form: &RunForm) -> Option<KernelState> {

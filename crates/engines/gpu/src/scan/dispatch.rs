@@ -3,8 +3,10 @@
 //! A batch usually takes one dispatch. A piece whose workgroup uses up its budget returns in a dispatch with fewer
 //! workgroups and larger budgets. If no budget suffices, or its turns pass their bound, the piece is cut. It is deferred
 //! only once each invocation has a single point.
+//!
+//! The host describes a *stretch* of adjacent pieces to a queued kernel only once, and the kernel derives each piece.
 
-use std::{collections::VecDeque, time::Instant};
+use std::collections::VecDeque;
 
 use arithmetic::control::Control;
 use evaluator::{
@@ -18,12 +20,12 @@ use super::{
     cache::{KERNEL_NAME, ScanKernel},
     generate::LaneSchedule,
     layout::{CUT_SHORT, NO_STOP, PieceReport},
-    primes::PrimeTable,
     sizing::{BatchCosts, DispatchSize},
 };
 use crate::{
-    device::{Device, DeviceDrill},
+    device::{Device, DeviceDrill, DispatchSetup, SENTINEL},
     fault::GpuError,
+    gentle::Stopwatch,
     receipt::WORK_TURNS_MAX,
     shader::WORKGROUP_INVOCATIONS,
 };
@@ -49,6 +51,12 @@ struct RunPiece {
 }
 
 impl RunPiece {
+    /// Returns whether both can belong to one stretch. With an even length, their values have the same parities.
+    fn is_continued_by(&self, next: &Self) -> bool {
+        let is_adjacent = next.run == self.run && next.offset == self.offset + self.length;
+        is_adjacent && next.length == self.length && self.length.is_multiple_of(2)
+    }
+
     fn parts(self, points: u32) -> impl Iterator<Item = Self> {
         (0..self.length).step_by(points as usize).map(move |skipped| Self {
             offset: self.offset + skipped,
@@ -161,8 +169,10 @@ impl<'a> OpenBatch<'a> {
         let layout = &self.kernel.shader.layout;
         let input = self.input(&pieces, count, steps_max);
         let output_bytes = 4 * (pieces.len() * layout.report_words()) as u64;
-        let start = Instant::now();
-        let pending = self.device.launch_pipeline(
+        let start = Stopwatch::start();
+        let memory = self.kernel.primes.as_ref().map(|primes| (&primes.layout, &primes.buffer));
+        let pending = self.device.launch_with(
+            DispatchSetup { blank: SENTINEL, memory },
             &self.kernel.pipeline,
             KERNEL_NAME,
             &input,
@@ -209,24 +219,44 @@ impl<'a> OpenBatch<'a> {
 
     /// Returns the shader's `Work`.
     fn input(&self, pieces: &[RunPiece], count: u32, steps_max: u32) -> Vec<u8> {
+        let is_queued = self.kernel.shader.schedule() == LaneSchedule::Queued;
+        let mut descriptions = Vec::new();
+        let mut starts = Vec::new();
+        let mut described = 0;
+        let mut describe = |stretch: &[RunPiece]| {
+            self.describe(stretch, &mut descriptions)?;
+            starts.extend(is_queued.then_some(described));
+            described += u32::try_from(stretch.len()).ok()?;
+            Some(())
+        };
+        for stretch in pieces.chunk_by(|piece, next| is_queued && piece.is_continued_by(next)) {
+            let written = describe(stretch).or_else(|| stretch.chunks(1).try_for_each(&mut describe));
+            written.expect("a single piece can be described");
+        }
+        let stretches = u32::try_from(starts.len()).unwrap_or(count);
+        let header = [
+            count,
+            self.size.team.ilog2(),
+            steps_max,
+            self.size.slice_turns,
+            self.size.screens.into(),
+            stretches,
+        ];
+        [bytemuck::cast_slice(&header), &descriptions[..], bytemuck::cast_slice(&starts)].concat()
+    }
+
+    /// Appends the first piece of a stretch with its lines, unless the kernel cannot derive the others.
+    fn describe(&self, stretch: &[RunPiece], input: &mut Vec<u8>) -> Option<()> {
         let shader = &self.kernel.shader;
-        let header =
-            [count, self.size.team.ilog2(), steps_max, self.size.slice_turns, self.size.screens.into()];
-        let mut input = header.map(u32::to_le_bytes).concat();
-        let mut primes = 0;
-        for piece in pieces {
-            let points = shader.layout.part(&self.runs[piece.run], piece.offset, piece.length);
-            let points = points.expect("the kernel's variables hold the run");
-            shader.layout.write_piece(&points, &mut input);
-            primes = primes.max(shader.sieve.write_lines(&points, &mut input));
-        }
-        if primes > 0 {
-            input.extend_from_slice(PrimeTable::bytes(primes));
-        }
-        if let Some(DeviceDrill::WrongScanInput(change)) = self.device.drill {
-            change(&mut input);
-        }
-        input
+        let points = |piece: &RunPiece| shader.layout.part(&self.runs[piece.run], piece.offset, piece.length);
+        let first = points(&stretch[0])?;
+        let lines = match stretch {
+            [start, .., end] => shader.sieve.lines(&first, &points(end)?, end.offset - start.offset)?,
+            _ => shader.sieve.lines(&first, &first, 0)?,
+        };
+        shader.layout.write_piece(&first, input);
+        input.extend_from_slice(bytemuck::cast_slice(lines.as_flattened()));
+        Some(())
     }
 
     fn take_report(

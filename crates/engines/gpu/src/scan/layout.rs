@@ -10,8 +10,9 @@ use expression::Goal;
 use job::expressions::Coverage;
 use rug::{Integer, integer::Order};
 
-/// The most points of a run, and so of a piece.
-pub(super) const RUN_POINTS_MAX: u32 = 1 << 20;
+pub(super) const RUN_POINTS_MAX: u32 = 1 << 22;
+/// No piece has more points.
+const PIECE_POINTS_MAX: u32 = 1 << 20;
 /// The value of `Report::stop` for a piece whose points are all settled.
 pub(super) const NO_STOP: u32 = u32::MAX;
 /// The value of `Report::turns` for a piece whose loops the driver has cut short.
@@ -70,7 +71,8 @@ pub(super) struct ScanLayout {
     wrapped: Option<WrappedRows>,
     /// A sum of checksums wraps at the end of these.
     pub(super) checksum: IntegerBounds,
-    /// These hold the sum, minimum or maximum of a run's terms, and zero.
+    checksum_limbs: usize,
+    /// These hold the sum, minimum or maximum of a piece's terms, and zero.
     pub(super) value: IntegerBounds,
 }
 
@@ -99,7 +101,7 @@ impl ScanLayout {
         let value = match routine.goal {
             Goal::Holds | Goal::Find | Goal::Count => zero.clone(),
             Goal::Min | Goal::Max => term(),
-            Goal::Sum => IntegerBounds::new(term().min * RUN_POINTS_MAX, term().max * RUN_POINTS_MAX),
+            Goal::Sum => IntegerBounds::new(term().min * PIECE_POINTS_MAX, term().max * PIECE_POINTS_MAX),
             Goal::Product | Goal::Last => return None,
         };
         let checksum = match routine.checksum {
@@ -110,6 +112,7 @@ impl ScanLayout {
             goal: routine.goal,
             variables: routine.registers[..routine.variables].to_vec(),
             wrapped: if let RunForm::Wrapped(rows) = form { Some(rows.clone()) } else { None },
+            checksum_limbs: limb_count(&checksum),
             checksum,
             value,
         })
@@ -173,8 +176,9 @@ impl ScanLayout {
 
     pub(super) fn read_report(&self, words: &[u32]) -> PieceReport {
         let trailer = words.len() - REPORT_TRAILER_WORDS;
-        let (checksum, limbs) = words[REPORT_HEADER_WORDS..trailer].split_at(limb_count(&self.checksum));
-        let mut value = Integer::from_digits(limbs, Order::Lsf);
+        let (checksum, limbs) = words[REPORT_HEADER_WORDS..trailer].split_at(self.checksum_limbs);
+        // Most goals have no value, and a new zero allocates nothing.
+        let mut value = if limbs == [0] { Integer::new() } else { Integer::from_digits(limbs, Order::Lsf) };
         if self.value.min < 0 {
             value.keep_signed_bits_mut(bits_of(limbs.len()));
         }

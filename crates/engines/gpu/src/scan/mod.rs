@@ -8,7 +8,7 @@
 //!
 //! The engine returns an outcome only if kernels have settled three quarters of the task's points. Otherwise it returns
 //! [`GpuError::NoKernel`] as early as it can, the worker computes the task on the CPU, and the ballot says `cpu`. That
-//! is also the way of a shader that is too large or misses its deadline.
+//! is also the way of a shader that is too large.
 //!
 //! # Full lanes
 //!
@@ -47,10 +47,8 @@ mod sieve;
 mod sizing;
 
 use arithmetic::control::Control;
-use compute::engine::run_scan;
 use evaluator::scan;
-use job::expressions::{RangeAnswer, RangeTask, ScanTask, ScannedBlocks};
-use wire::domain::Engine;
+use job::expressions::{RangeAnswer, RangeTask};
 
 pub(crate) use self::cache::{KERNEL_NAME, ScanKernels};
 pub use self::{
@@ -68,13 +66,4 @@ pub(crate) fn answer_range(
 ) -> Result<RangeAnswer, GpuError> {
     let accelerator = GpuAccelerator::new(engine, control);
     scan::answer_range(task, &accelerator, control)
-}
-
-pub(crate) fn scan_blocks(
-    engine: &GpuEngine,
-    task: &ScanTask,
-    control: &Control,
-) -> Result<ScannedBlocks, GpuError> {
-    let accelerator = GpuAccelerator::new(engine, control);
-    run_scan(task, &accelerator, Engine::Gpu, control)
 }

@@ -15,7 +15,7 @@ use evaluator::routine::{
 use expression::Function;
 use job::expressions::Coverage;
 
-use super::primes::{PRIME_BITS_MAX, PrimeTable};
+use super::primes::{PRIME_BITS_MAX, PRIMES};
 use crate::shader::WORKGROUP_INVOCATIONS;
 
 /// With the largest reports, they fill the 16 KiB that every adapter gives a workgroup.
@@ -89,7 +89,7 @@ pub(super) struct SievePlan {
 }
 
 /// The values of a line in a piece, ascending. The fields are those of the shader's `Line`.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct LineValues {
     length: u32,
     origin: i64,
@@ -104,6 +104,17 @@ impl LineValues {
     /// Stands for values that are all negative. It has the one value 0, which is as little a prime, at the place of no point.
     const NEGATIVE: Self =
         Self { length: 1, origin: 1 << 30, direction: 1, is_halved: false, first: 0, stride: 0, last: 0 };
+
+    /// Returns these values with the bounds of a whole stretch, whose last piece begins `distance` points later and has the
+    /// `last` values. Returns `None` unless moving the first value yields each piece, and one depth suits them all.
+    fn through(self, last: Self, distance: u32) -> Option<Self> {
+        let step = i128::from(self.direction) * i128::from(self.stride >> u32::from(self.is_halved));
+        let moved = |value: u64| u64::try_from(i128::from(value) + step * i128::from(distance)).ok();
+        let is_moved = last == Self { first: moved(self.first)?, last: moved(self.last)?, ..self };
+        let whole = Self { first: self.first.min(last.first), last: self.last.max(last.last), ..self };
+        let has_one_depth = i128::from(whole.first) >= VALUE_MIN && whole.last / 2 <= whole.first;
+        (is_moved && has_one_depth).then_some(whole)
+    }
 }
 
 impl SievePlan {
@@ -214,26 +225,32 @@ impl SievePlan {
         edges
     }
 
-    /// Appends the shader's `Line`s for a piece. Returns the number of primes that they need.
-    pub(super) fn write_lines(&self, piece: &PointRun, input: &mut Vec<u8>) -> u32 {
+    /// Returns the shader's `Line`s for a stretch from `piece` to `last`, which begins `distance` points later. Returns
+    /// `None` if the kernel cannot derive the lines of the later pieces.
+    pub(super) fn lines(
+        &self,
+        piece: &PointRun,
+        last: &PointRun,
+        distance: u32,
+    ) -> Option<Vec<[u32; LINE_WORDS]>> {
         let mut start = self.screen_words(piece.length);
         let turns = PRIME_TURNS_MAX / u32::try_from(self.lines.len()).unwrap_or(u32::MAX).max(1);
-        let mut primes_max = 0;
-        for line in &self.lines {
-            let mut words = [0; LINE_WORDS];
+        let mut headers = vec![[0; LINE_WORDS]; self.lines.len()];
+        for (line, header) in self.lines.iter().zip(&mut headers) {
+            let values = line.values(piece);
+            let whole =
+                if distance == 0 { values } else { Some(values?.through(line.values(last)?, distance)?) };
             let is_tested = line.kind == LineKind::Tested;
-            if let Some(values) = line.values(piece)
+            if let Some((values, whole)) = values.zip(whole)
                 && start + line.words(values.length) <= MEMORY_WORDS
                 && let Some(depth) =
-                    line.depth(&values, piece.length, turns).or(is_tested.then(SieveDepth::default))
+                    line.depth(&whole, piece.length, turns).or(is_tested.then(SieveDepth::default))
             {
-                words = line.header(start, &values, &depth);
+                *header = line.header(start, &values, &depth);
                 start += line.words(values.length);
-                primes_max = primes_max.max(depth.primes);
             }
-            input.extend(words.into_iter().flat_map(u32::to_le_bytes));
         }
-        primes_max
+        Some(headers)
     }
 }
 
@@ -341,8 +358,7 @@ impl SieveLine {
         // A line of `is_prime` must not cross out a prime itself.
         let least_value = if self.kind == LineKind::Factors { u64::MAX } else { values.first };
         let limit = root.min((1 << prime_bits) - 1).min(least_value - 1);
-        let table = PrimeTable::up_to(limit);
-        let available = table.count_up_to(limit);
+        let available = PRIMES.count_up_to(limit);
 
         let (cost, euclid_turns) = if self.has_short_stride() {
             (1, 0)
@@ -363,13 +379,15 @@ impl SieveLine {
         let shared_primes = (values.length / VALUES_PER_SHARED_PRIME).max(SHARED_PRIMES_MIN).min(primes);
         // A prime that divides all values would take a single invocation too many turns.
         let common = gcd(values.first, values.stride);
-        (common >> common.trailing_zeros() <= u64::from(table.largest(shared_primes))).then_some(SieveDepth {
-            primes,
-            primes_sum: table.sum(primes),
-            shared_primes,
-            digit_bits,
-            is_complete: limit == root && primes == available,
-        })
+        (common >> common.trailing_zeros() <= u64::from(PRIMES.largest(shared_primes))).then_some(
+            SieveDepth {
+                primes,
+                primes_sum: PRIMES.sum(primes),
+                shared_primes,
+                digit_bits,
+                is_complete: limit == root && primes == available,
+            },
+        )
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "the shader takes limbs")]

@@ -7,7 +7,7 @@ use evaluator::{routine::PointRun, scan::BatchShape};
 use super::{
     budget::{StepBudget, WORKGROUP_STEPS_MAX},
     generate::LaneSchedule,
-    layout::CUT_SHORT,
+    layout::{CUT_SHORT, RUN_POINTS_MAX},
     sieve::SEGMENT_POINTS_MAX,
 };
 use crate::{pace::Pace, receipt::WORK_TURNS_MAX, shader::WORKGROUP_INVOCATIONS};
@@ -67,6 +67,7 @@ pub(super) struct DispatchMeasures {
     pub(super) elapsed: Duration,
     pub(super) runs: usize,
     pub(super) deferred_runs: usize,
+    pub(super) hits: u64,
     pub(super) costs: BatchCosts,
 }
 
@@ -100,6 +101,9 @@ pub(super) struct ScanSizing {
     /// False until the first dispatch, during which some drivers still compile.
     is_warm: bool,
     run_length_max: u32,
+    /// Whether a run may have many pieces, which spares the host. That ends once the CPU has had to repeat runs of a
+    /// large batch, for a deferred point or for rare hits.
+    has_long_runs: bool,
     /// The points of an invocation that the turns of the last dispatch allow.
     invocation_points: u32,
     /// Falls whenever the driver cuts loops short, and never rises.
@@ -122,6 +126,7 @@ impl ScanSizing {
             wanted_point_steps: 0,
             is_warm: false,
             run_length_max: RUN_LENGTH_MIN,
+            has_long_runs: schedule == LaneSchedule::Queued,
             invocation_points: if is_straight { INVOCATION_POINTS_MAX } else { 1 },
             invocation_points_max: piece_points_max(schedule) / WORKGROUP_INVOCATIONS,
             slice_turns: SLICE_OVERHEAD_TURNS,
@@ -198,7 +203,12 @@ impl ScanSizing {
             );
         }
         self.is_warm = true;
-        let length_max = piece_points_max(self.schedule);
+        let has_rare_hits = (1..measures.points / u64::from(SEGMENT_POINTS_MAX)).contains(&measures.hits);
+        if measures.points >= u64::from(RUN_POINTS_MAX) && (has_rare_hits || measures.deferred_runs > 0) {
+            self.has_long_runs = false;
+        }
+        let length_max = if self.has_long_runs { RUN_POINTS_MAX } else { piece_points_max(self.schedule) };
+        self.run_length_max = self.run_length_max.min(length_max);
         if measures.deferred_runs * DEFERRED_RUNS_RATIO > measures.runs {
             let mean_length = measures.points / measures.runs as u64;
             self.run_length_max = u32::try_from(mean_length / 4)
@@ -231,7 +241,7 @@ impl ScanSizing {
     }
 }
 
-/// Returns the most points of a piece, and so of a run.
+/// Returns the most points of a piece.
 fn piece_points_max(schedule: LaneSchedule) -> u32 {
     if schedule == LaneSchedule::Queued {
         SEGMENT_POINTS_MAX

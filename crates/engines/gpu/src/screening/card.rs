@@ -92,7 +92,7 @@ impl ScreenedCard {
         let features = kernels.fold(wgpu::Features::empty(), |all, kernel| all | kernel.features());
         let device = Device::open(adapter, adapter.variants()[0], features)?;
         Ok(Self {
-            memory_layout: device.layout_with_memory(),
+            memory_layout: device.layout_with_memory(false),
             engine: GpuEngine::on_device(device),
             drill: CardDrill::new(planted.filter(|fault| fault.unit == adapter.unit())),
             memory: Vec::new(),

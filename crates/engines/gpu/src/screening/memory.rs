@@ -16,7 +16,6 @@ use screening::{RoundSeed, ScreeningTest, TestShape};
 use super::{
     card::{CardTest, ScreenedCard},
     kernels::ScreeningKernel,
-    memory_share::MemoryShare,
     operands::{OperandStream, limbs_of},
 };
 use crate::{
@@ -96,8 +95,8 @@ pub(super) struct MemoryTest {
 }
 
 impl MemoryTest {
-    pub(super) fn new(tested: &MemoryShare) -> Self {
-        let words = tested.buffers.iter().map(|buffer| buffer.size() / WORD_BYTES).sum();
+    pub(super) fn new(bytes: u64, extent: &str) -> Self {
+        let words = bytes / WORD_BYTES;
         let shape = TestShape {
             name: NAME,
             // Sound memory of any size gives the same words, but the work differs.
@@ -107,7 +106,7 @@ impl MemoryTest {
             lanes: 0,
             float_bits: None,
             has_reference: true,
-            extent: Some(tested.extent.clone()),
+            extent: Some(extent.to_owned()),
         };
         Self { shape, words }
     }

@@ -30,6 +30,7 @@ mod memory;
 mod memory_share;
 mod operands;
 mod options;
+mod plan;
 mod random_floats;
 mod size;
 mod subgroups;
@@ -42,17 +43,10 @@ use screening::{RoundSeed, ScreeningTest, UnitTester, UnitTrouble};
 pub use floats::FloatWidth;
 pub use kernels::ScreeningKernel;
 pub use options::CardScreeningOptions;
+pub use plan::CardTestPlan;
 pub use size::CardSize;
 
-use self::{
-    card::{CardTest, ScreenedCard},
-    integers::JobKernelTest,
-    matrix::MatrixTest,
-    memory::MemoryTest,
-    memory_share::MemoryShare,
-    random_floats::{RandomFloatsOracle, RandomFloatsTest},
-    subgroups::SubgroupTest,
-};
+use self::card::{CardTest, ScreenedCard};
 use super::{adapter::GpuAdapter, device::DeviceDrill, fault::GpuError};
 
 /// Runs rounds on one card. It holds its share of the card's memory until it is dropped.
@@ -62,7 +56,7 @@ pub struct CardTester {
     card_tests: Vec<Arc<dyn CardTest>>,
     /// The same tests.
     tests: Vec<Arc<dyn ScreeningTest>>,
-    untested: Vec<UntestedPart>,
+    plan: CardTestPlan,
 }
 
 impl CardTester {
@@ -83,24 +77,13 @@ impl CardTester {
         options: CardScreeningOptions,
         size: CardSize,
     ) -> Result<Self, UnitTrouble> {
-        let card = ScreenedCard::open(adapter, options.planted)?;
-        let mut tester = Self { card, card_tests: Vec::new(), tests: Vec::new(), untested: Vec::new() };
-        for test in JobKernelTest::all(size) {
-            let obstacle = test.obstacle(&tester.card);
-            tester.add(Arc::new(test), obstacle);
-        }
-        for width in FloatWidth::ALL {
-            let obstacle = ScreeningKernel::Matrix(width).obstacle(adapter);
-            tester.add(Arc::new(MatrixTest::new(width, size)), obstacle);
-            for oracle in [RandomFloatsOracle::EqualCards, RandomFloatsOracle::OwnWorkgroups] {
-                let obstacle = ScreeningKernel::RandomFloats(width).obstacle(adapter);
-                tester.add(Arc::new(RandomFloatsTest::new(adapter, width, size, oracle)), obstacle);
-            }
-        }
-        tester.add(Arc::new(SubgroupTest::new(size)), ScreeningKernel::Subgroups.obstacle(adapter));
-        tester.add_memory_test(adapter, options.memory_percent)?;
-        tester.leave_out("tensor cores", "wgpu cannot reach them");
-        Ok(tester)
+        let mut card = ScreenedCard::open(adapter, options.planted)?;
+        let plan = CardTestPlan::new(adapter, &mut card, size, options.memory_percent)?;
+        Ok(Self { card, card_tests: plan.card_tests(), tests: plan.tests(), plan })
+    }
+
+    pub fn plan(&self) -> &CardTestPlan {
+        &self.plan
     }
 
     /// Simulates a fault of the driver.
@@ -114,32 +97,6 @@ impl CardTester {
     pub fn destroy(&self) {
         self.card.engine.destroy();
     }
-
-    fn add_memory_test(&mut self, adapter: &GpuAdapter, percent: u8) -> Result<(), GpuError> {
-        if percent == 0 {
-            self.leave_out(memory::NAME, "a share of 0 % was asked for");
-            return Ok(());
-        }
-        let share = MemoryShare::allocate(&self.card.engine.device, adapter, percent)?;
-        let obstacle = share.buffers.is_empty().then_some("the card has no memory to spare");
-        self.add(Arc::new(MemoryTest::new(&share)), obstacle);
-        self.card.memory = share.buffers;
-        Ok(())
-    }
-
-    /// Adds a test, unless an obstacle keeps the card from running it.
-    fn add(&mut self, test: Arc<dyn CardTest>, obstacle: Option<&str>) {
-        if let Some(reason) = obstacle {
-            self.leave_out(test.shape().name, reason);
-        } else {
-            self.tests.push(Arc::clone(&test) as Arc<dyn ScreeningTest>);
-            self.card_tests.push(test);
-        }
-    }
-
-    fn leave_out(&mut self, part: &str, reason: &str) {
-        self.untested.push(UntestedPart { part: part.to_owned(), reason: reason.to_owned() });
-    }
 }
 
 impl UnitTester for CardTester {
@@ -148,7 +105,7 @@ impl UnitTester for CardTester {
     }
 
     fn untested(&self) -> Vec<UntestedPart> {
-        self.untested.clone()
+        self.plan.untested.clone()
     }
 
     fn run(&mut self, test: usize, round: RoundSeed, words: &mut Vec<u64>) -> Result<(), UnitTrouble> {

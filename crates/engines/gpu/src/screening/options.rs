@@ -4,7 +4,7 @@ use job::drill::{PlantedFault, PlantedSite, PlantedTrigger};
 use wire::unit::Unit;
 
 /// The settings of one card's screening.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct CardScreeningOptions {
     /// The share of the card's memory to test, at most 100. With 0 the memory is not tested.
     pub memory_percent: u8,

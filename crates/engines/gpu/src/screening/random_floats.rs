@@ -45,7 +45,7 @@ pub(super) struct RandomFloatsTest {
 
 impl RandomFloatsTest {
     pub(super) fn new(
-        adapter: &GpuAdapter,
+        model: &CardModel,
         width: FloatWidth,
         size: CardSize,
         oracle: RandomFloatsOracle,
@@ -72,7 +72,7 @@ impl RandomFloatsTest {
             RandomFloatsOracle::OwnWorkgroups => agreement,
             RandomFloatsOracle::EqualCards => TestShape {
                 name: kernel.name(),
-                class: class_of_equal_cards(adapter, kernel, repeats),
+                class: model.class(kernel, repeats),
                 has_reference: false,
                 ..agreement
             },
@@ -81,19 +81,31 @@ impl RandomFloatsTest {
     }
 }
 
-/// Returns the model and its driver, with a fingerprint of everything that may change a result.
-fn class_of_equal_cards(adapter: &GpuAdapter, kernel: ScreeningKernel, repeats: u32) -> String {
-    let info = adapter.info();
-    let facts = [
-        format!("{} {:x} {:x}", info.name, info.vendor, info.device),
-        adapter.driver(),
-        host_facts(adapter),
+/// What cards have in common that compute the same floats.
+#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+pub(super) struct CardModel {
+    name: String,
+    facts: String,
+}
+
+impl CardModel {
+    pub(super) fn of(adapter: &GpuAdapter) -> Self {
+        let info = adapter.info();
+        let facts = [
+            format!("{} {:x} {:x}", info.name, info.vendor, info.device),
+            adapter.driver(),
+            host_facts(adapter),
+        ];
+        Self { name: adapter.model_name(), facts: facts.join("\n") }
+    }
+
+    /// Returns the model and its driver, with a fingerprint of everything that may change a result.
+    fn class(&self, kernel: ScreeningKernel, repeats: u32) -> String {
         // Another release may translate the kernel differently.
-        env!("CARGO_PKG_VERSION").to_owned(),
-        kernel.source(),
-    ];
-    let fingerprint = OperandStream::of_text(&facts.join("\n")).mixed_with(repeats.into()).limb();
-    format!("{} ({fingerprint:08x})", adapter.model_name())
+        let facts = [&self.facts, env!("CARGO_PKG_VERSION"), &kernel.source()];
+        let fingerprint = OperandStream::of_text(&facts.join("\n")).mixed_with(repeats.into()).limb();
+        format!("{} ({fingerprint:08x})", self.name)
+    }
 }
 
 /// Returns what the results depend on, and the driver does not name.

@@ -6,7 +6,7 @@ use crate::adapter::GpuAdapter;
 const SOFTWARE_SHORTENING: u32 = 32;
 
 /// Fixes the work of a round.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum CardSize {
     Software,
     /// Any hardware but a discrete card.

@@ -142,14 +142,19 @@ fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
             bindings.push((binding.group, binding.binding, access.contains(naga::StorageAccess::STORE)));
         }
         bindings.sort_unstable();
+        let sieves = module
+            .global_variables
+            .iter()
+            .any(|(_, variable)| variable.name.as_deref() == Some("sieving_primes"));
         let expected: &[(u32, u32, bool)] = match name.as_str() {
-            "long_forward" | "long_inverse" => {
+            "long_forward" | "long_convolution" | "long_inverse" => {
                 &[(0, 0, false), (0, 1, false), (0, 2, true), (0, 3, true), (0, 4, false)]
             }
             "long_product" | "long_short_product" | "long_sum" | "long_carry" => {
                 &[(0, 0, false), (0, 2, true), (0, 3, true)]
             }
             "long_polynomial" | "long_decimals" | "long_summary" => &[(0, 0, false), (0, 2, true)],
+            _ if sieves => &[(0, 0, false), (0, 1, true), (0, 2, false)],
             _ => &[(0, 0, false), (0, 1, true)],
         };
         let ticket_and_receipt = [(0, 6, false), (0, 7, true)];
@@ -230,7 +235,8 @@ fn struct_layouts_match_the_host() {
                 ("steps_max", 8),
                 ("slice_turns", 12),
                 ("screens", 16),
-                ("words", 20)
+                ("stretches", 20),
+                ("words", 24)
             ])
         );
         assert_eq!(
@@ -248,11 +254,11 @@ fn struct_layouts_match_the_host() {
             ("chunks", 8),
             ("records", 12),
             ("arguments", 16),
-            ("pairs", 64),
-            ("results", 112),
-            ("operands", 208),
+            ("pairs", 112),
+            ("results", 160),
+            ("operands", 256),
         ];
-        assert_eq!(layout(&long, "Work"), (400, offsets(&work)));
+        assert_eq!(layout(&long, "Work"), (448, offsets(&work)));
         assert_eq!(layout(&long, "Field").0, 80);
         let peak = parsed(Shader::IntegerPeak, variant);
         assert_eq!(layout(&peak, "Ticket"), (8, offsets(&[("serial", 0), ("turns", 4)])));

@@ -1,60 +1,21 @@
 //! Opens the adapters that the tests run on.
 
-use std::sync::{Arc, LazyLock, mpsc};
+use std::sync::{Arc, LazyLock};
 
-use gpu::{EngineLoan, GpuAdapter, GpuCard, GpuEngine, GpuError, Variant};
+use gpu::{GpuAdapter, GpuCard, GpuEngine, KernelFamily, Variant};
 
 /// Returns an engine for every adapter and variant. The tests share them, because a software adapter takes
 /// seconds to compile its kernels.
-pub(crate) fn engines() -> &'static [GpuEngine] {
-    static ENGINES: LazyLock<Vec<GpuEngine>> = LazyLock::new(open_engines);
+pub(crate) fn engines() -> &'static [Arc<GpuEngine>] {
+    static ENGINES: LazyLock<Vec<Arc<GpuEngine>>> =
+        LazyLock::new(|| open_engines().into_iter().map(Arc::new).collect());
     note_skip(&ENGINES);
     &ENGINES
 }
 
-/// Like [`engines`], for long integers and searches. These need none of the kernels that the known-answer tests compile.
-pub(crate) fn long_engines() -> &'static [Arc<GpuEngine>] {
-    static ENGINES: LazyLock<Vec<Arc<GpuEngine>>> = LazyLock::new(|| {
-        let open = |adapter: GpuAdapter| {
-            adapter
-                .variants()
-                .iter()
-                .map(move |variant| Arc::new(GpuEngine::untested(&adapter, *variant).expect("opens")))
-        };
-        adapters().into_iter().flat_map(open).collect()
-    });
-    note_skip(&ENGINES);
-    &ENGINES
-}
-
-#[derive(Debug)]
-struct TestLoan {
-    engine: Arc<GpuEngine>,
-    spare_bytes: u64,
-    errors: mpsc::SyncSender<GpuError>,
-}
-
-impl EngineLoan for TestLoan {
-    fn engine(&self) -> &GpuEngine {
-        &self.engine
-    }
-
-    fn spare_bytes(&self) -> u64 {
-        self.spare_bytes
-    }
-
-    fn report(&self, error: &GpuError) {
-        assert!(self.errors.try_send(error.clone()).is_ok(), "no test expects this: {error}");
-    }
-}
-
-/// Returns a card for one computation, and the errors that it reports.
-pub(crate) fn long_card(
-    engine: &Arc<GpuEngine>,
-    spare_bytes: u64,
-) -> (Box<GpuCard>, mpsc::Receiver<GpuError>) {
-    let (errors, reported) = mpsc::sync_channel(8);
-    (Box::new(GpuCard::new(TestLoan { engine: Arc::clone(engine), spare_bytes, errors })), reported)
+/// Returns a card for one computation.
+pub(crate) fn long_card(engine: &Arc<GpuEngine>, spare_bytes: u64) -> Box<GpuCard> {
+    Box::new(GpuCard::new(Arc::clone(engine), spare_bytes))
 }
 
 /// Lists the adapters and prints their names. The result is empty only if `QUORATE_GPU_TESTS=skip` is set.
@@ -80,7 +41,7 @@ pub(crate) fn open_engines() -> Vec<GpuEngine> {
     let mut engines = Vec::new();
     for adapter in adapters() {
         for variant in adapter.variants() {
-            engines.push(GpuEngine::open_variant(&adapter, *variant).expect("the known-answer tests pass"));
+            engines.push(GpuEngine::untested(&adapter, *variant).expect("opens"));
         }
     }
     engines
@@ -92,6 +53,15 @@ fn the_base_variant_runs_on_every_adapter() {
         assert!(adapter.variants().contains(&Variant::Base), "{}", adapter.name());
         assert!(!adapter.device_name().is_empty() && adapter.device_name().len() <= 64);
         assert!(adapter.limits().iter().all(|(_, value)| *value > 0), "{:?}", adapter.limits());
+    }
+}
+
+#[test]
+fn every_family_passes_its_known_answers_in_every_variant() {
+    for engine in engines() {
+        for family in KernelFamily::ALL {
+            assert_eq!(engine.check_known_answers(family), Ok(()), "{family} ({})", engine.variant());
+        }
     }
 }
 

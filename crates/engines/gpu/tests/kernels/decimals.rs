@@ -8,25 +8,24 @@ use gpu::{DeviceDrill, GpuEngine, GpuError, Variant};
 use job::digits::Constant;
 use wire::formula::Formula;
 
-use crate::adapters::{adapters, long_card, long_engines};
+use crate::adapters::{adapters, engines, long_card};
 
-/// Returns the control of a computation with the right digits, and the errors that the card has reported.
+/// Returns the control of a computation with the right digits.
 fn computed(
     engine: &Arc<GpuEngine>,
     spare_bytes: u64,
     constant: Constant,
     formula: Formula,
     decimals: u64,
-) -> (Control, Vec<GpuError>) {
+) -> Control {
     let control = Control::default();
     if decimals < 50_000 {
         control.lower_thresholds();
     }
-    let (card, errors) = long_card(engine, spare_bytes);
-    control.set_card(card, [9; 32]);
+    control.set_card(long_card(engine, spare_bytes), [9; 32]);
     let expected = digits(constant, formula, decimals, &Control::default()).expect("the CPU works");
     assert!(digits(constant, formula, decimals, &control) == Ok(expected), "{constant} by {formula}");
-    (control, errors.try_iter().collect())
+    control
 }
 
 fn share_without_faults(
@@ -36,8 +35,8 @@ fn share_without_faults(
     formula: Formula,
     decimals: u64,
 ) -> u16 {
-    let (control, errors) = computed(engine, spare_bytes, constant, formula, decimals);
-    assert!(errors.is_empty() && control.failed_checks() == 0, "{constant} by {formula}: {errors:?}");
+    let control = computed(engine, spare_bytes, constant, formula, decimals);
+    assert_eq!((engine.first_fault(), control.failed_checks()), (None, 0), "{constant} by {formula}");
     control.card_share_permille().unwrap_or(0)
 }
 
@@ -50,7 +49,7 @@ fn assert_whole_on_the_card(engine: &Arc<GpuEngine>, constant: Constant, decimal
 
 #[test]
 fn a_card_computes_the_decimals_of_the_cpu() {
-    for engine in long_engines() {
+    for engine in engines() {
         assert_whole_on_the_card(engine, Constant::Pi, 2_000);
         assert_whole_on_the_card(engine, Constant::Zeta3, 1_500);
     }
@@ -58,7 +57,7 @@ fn a_card_computes_the_decimals_of_the_cpu() {
 
 #[test]
 fn a_card_with_little_memory_takes_the_subtrees() {
-    for engine in long_engines() {
+    for engine in engines() {
         let share = share_without_faults(engine, 60 << 12, Constant::Pi, Formula::Chudnovsky, 25_000);
         assert!((300..950).contains(&share), "{share}");
         assert_eq!(share_without_faults(engine, 1000, Constant::Pi, Formula::Chudnovsky, 2_000), 0);
@@ -69,12 +68,14 @@ fn a_card_with_little_memory_takes_the_subtrees() {
 fn a_card_that_skips_work_or_computes_wrongly_leaves_service_and_the_cpu_begins_anew() {
     let wrong_word: fn(&mut [u32]) = |words| words[words.len() / 2] ^= 4;
     for adapter in adapters() {
-        for (drill, is_transient) in
+        for (drill, is_skipped) in
             [(DeviceDrill::SkippedSubmission(3), true), (DeviceDrill::WrongOutput(wrong_word), false)]
         {
             let engine = Arc::new(GpuEngine::open_with_drill(&adapter, Variant::Base, drill).expect("opens"));
-            let (control, errors) = computed(&engine, u64::MAX, Constant::Pi, Formula::GaussLegendre, 2_000);
-            assert!(matches!(&errors[..], [error] if error.is_transient() == is_transient), "{errors:?}");
+            let control = computed(&engine, u64::MAX, Constant::Pi, Formula::GaussLegendre, 2_000);
+            let fault = engine.first_fault();
+            assert_eq!(matches!(fault, Some(GpuError::Incomplete { .. })), is_skipped, "{fault:?}");
+            assert_eq!(matches!(fault, Some(GpuError::Mismatch { .. })), !is_skipped, "{fault:?}");
             assert!(!engine.in_service());
             assert_eq!(control.card_share_permille(), None);
         }
@@ -84,7 +85,7 @@ fn a_card_that_skips_work_or_computes_wrongly_leaves_service_and_the_cpu_begins_
 #[test]
 #[ignore = "long: some minutes on a software adapter"]
 fn a_card_computes_long_values_with_the_usual_thresholds() {
-    for engine in long_engines() {
+    for engine in engines() {
         assert_whole_on_the_card(engine, Constant::Pi, 300_000);
         for constant in
             [Constant::Catalan, Constant::Ln2, Constant::Zeta3, Constant::Sqrt(2), Constant::Lemniscate]

@@ -55,6 +55,10 @@ fn the_usual_kernels_spill_nothing_and_a_short_stack_saves_registers() {
                 "{name} ({variant}): {found:?}"
             );
         }
+        for name in KernelKey::all().iter().map(KernelKey::to_string).filter(|name| name.starts_with("long_"))
+        {
+            assert_eq!(estimate(&name).spills, 0, "{name} ({variant})");
+        }
         assert!(estimate("residues").registers < estimate("residues, deep stack").registers);
         let task = whole_task("for n in 1..=4*10^7: n^5 % 30 == n % 30");
         let shader = ScanShader::generate(&scan::routines(&task, task.first..=task.last)[0], variant);

@@ -12,7 +12,7 @@ use rug::{
     ops::{DivRounding, Pow},
 };
 
-use crate::adapters::{long_card, long_engines};
+use crate::adapters::{engines, long_card};
 
 /// The widths around four words, a chunk, a block and a tile.
 const EDGES: [u64; 17] = [1, 2, 3, 4, 5, 15, 16, 17, 33, 511, 1023, 1024, 1025, 2049, 4095, 4096, 4097];
@@ -52,9 +52,9 @@ fn small(value: u64) -> u32 {
 /// Runs a test on every adapter and variant, with other operands on each.
 fn on_every_card(product_words: u64, spare_bytes: u64, test: impl Fn(&CardWorkspace, &mut OperandDice)) {
     let mut dice = OperandDice(product_words << 32);
-    for engine in long_engines() {
+    for engine in engines() {
         println!("{} ({})", engine.device_name(), engine.variant());
-        let workspace = CardWorkspace::new(long_card(engine, spare_bytes).0);
+        let workspace = CardWorkspace::new(long_card(engine, spare_bytes));
         assert!(u64::from(workspace.reserve(product_words).product_words) >= product_words);
         test(&workspace, &mut dice);
     }
@@ -124,7 +124,8 @@ fn products_are_those_of_rug_for_every_length_of_a_transform() {
     on_every_card(1 << 17, u64::MAX, |workspace, dice| {
         // The first pair fills a transform, and the second needs the next one.
         let balanced = (0..16).flat_map(|log2| [[1 << log2, (1 << log2) + 1], [(1 << log2) + 1; 2]]);
-        let short = [1, 16, 17].into_iter().flat_map(|short| [[short, 3], [1025, short], [short, 5000]]);
+        let short =
+            [1, 16, 17, 40, 41].into_iter().flat_map(|short| [[short, 3], [1025, short], [short, 5000]]);
         for widths in balanced.chain(short) {
             let words = widths[0] + widths[1];
             let count = 1 + dice.below(1 + (12_000 / words).min(300));
@@ -299,6 +300,22 @@ fn decimals_are_right_before_long_runs_of_zeros_and_of_nines() {
 }
 
 #[test]
+fn the_card_squares_the_powers_of_five_that_are_too_long_for_the_host() {
+    on_every_card(1 << 17, u64::MAX, |workspace, dice| {
+        let digits = 480_001;
+        let power = card_arithmetic::power_of_five(workspace, digits.into()).unwrap();
+        assert!(power.read(&|_| true).unwrap() == [Integer::from(5).pow(digits)]);
+        let fraction = dice.number(50_000).abs();
+        let point = fraction.significant_bits();
+        let expected = ((Integer::from(10).pow(digits) * &fraction) >> point).to_string();
+        let mut places = vec![0; digits as usize];
+        let fraction = upload_one(workspace, &fraction);
+        card_arithmetic::write_decimals(&fraction, point.into(), true, &mut places, &|_| true).unwrap();
+        assert!(places == expected.as_bytes());
+    });
+}
+
+#[test]
 fn a_long_operation_is_cut_into_submissions_and_can_be_stopped_between_them() {
     on_every_card(1 << 16, u64::MAX, |workspace, dice| {
         let number = upload_one(workspace, &dice.number(20));
@@ -313,5 +330,5 @@ fn a_long_operation_is_cut_into_submissions_and_can_be_stopped_between_them() {
         assert!((1..1000).contains(&last.get()));
         assert_eq!(sums[1199].read(&|_| true), Err(CardError::Stopped), "unfinished numbers are never read");
     });
-    assert!(long_engines().iter().all(|engine| engine.in_service()));
+    assert!(engines().iter().all(|engine| engine.in_service()));
 }

@@ -4,7 +4,7 @@ use gpu::GpuEngine;
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use rug::{Integer, integer::Order};
 
-use crate::adapters::long_engines;
+use crate::adapters::engines;
 
 fn by_gmp(a: &[u64], b: &[u64]) -> Vec<u64> {
     let [first, second] = [a, b].map(|words| Integer::from_digits(words, Order::Lsf));
@@ -29,7 +29,7 @@ fn assert_matches_gmp(engine: &GpuEngine, a: &[u64], b: &[u64]) {
 
 #[test]
 fn products_at_lengths_around_powers_of_two_are_exact() {
-    for engine in long_engines() {
+    for engine in engines() {
         for length_log2 in [0, 1, 6, 11, 12, 14] {
             for length in [(1_usize << length_log2) - 1, 1 << length_log2, (1 << length_log2) + 1] {
                 if length == 0 {
@@ -47,11 +47,12 @@ fn products_at_lengths_around_powers_of_two_are_exact() {
 
 #[test]
 fn long_transforms_use_several_column_dispatches() {
-    for engine in long_engines().iter().take(1) {
+    for engine in engines().iter().take(1) {
         // From 2^21 points on, the levels with large strides take two dispatches.
         let number: Vec<u64> =
             (1..=(1_u64 << 19) + 1).map(|word| word.wrapping_mul(0x9e37_79b9_7f4a_7c15)).collect();
-        let other = [u64::MAX, 1, u64::MAX];
+        // A shorter factor would need no transform.
+        let other = [u64::MAX, 1, u64::MAX].repeat(14);
         let product = by_gpu(engine, &number, Some(&other));
         assert!(product.expect("not too long") == by_gmp(&number, &other));
     }
@@ -60,7 +61,7 @@ fn long_transforms_use_several_column_dispatches() {
 #[test]
 #[ignore = "long: products up to the longest that the adapter has memory for"]
 fn every_length_up_to_the_longest_is_multiplied_exactly() {
-    for engine in long_engines() {
+    for engine in engines() {
         let longest = engine.product_words_max().expect("the adapter supports long products").ilog2() - 1;
         for length_log2 in 15..=longest {
             let full = vec![u64::MAX; 1 << length_log2];
@@ -88,7 +89,7 @@ fn random_products_match_gmp() {
     };
     let pairs = (number(1_usize..40_000), number(1_usize..9_000));
     let mut runner = TestRunner::default();
-    for engine in long_engines() {
+    for engine in engines() {
         for _ in 0..test_scale::cases(10) {
             let (a, b) = pairs.new_tree(&mut runner).expect("no filter").current();
             assert_matches_gmp(engine, &a, &b);

@@ -156,7 +156,7 @@ fn an_outcome_is_the_gpus_only_if_it_has_settled_most_points() {
 fn the_bit_flip_drill_changes_the_checksums_even_of_a_short_scan() {
     let task = whole_task("for n in 1..=1000: n^5 % 30 == n % 30");
     for adapter in GpuAdapter::all() {
-        let engine = GpuEngine::open_variant(&adapter, Variant::Base).expect("opens").with_bit_flip();
+        let engine = GpuEngine::untested(&adapter, Variant::Base).expect("opens").with_bit_flip();
         let outcome = on_gpu(&engine, &task).expect("the GPU computes");
         assert_ne!(outcome, cpu_outcome(&task));
     }

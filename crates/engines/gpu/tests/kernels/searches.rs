@@ -19,7 +19,7 @@ use rayon::prelude::*;
 use rug::{Integer, integer::Order};
 
 use crate::{
-    adapters::long_engines, dispatch_checks::drilled, random_statements::whole_task, scans::exact_blocks,
+    adapters::engines, dispatch_checks::drilled, random_statements::whole_task, scans::exact_blocks,
 };
 
 /// The most points of a piece.
@@ -77,7 +77,7 @@ impl BoxStatement {
         let mut expected: Vec<_> = runs.par_iter().map(|run| self.exact_report(run)).collect();
         expected.resize(runs.len() + beyond.len(), PointRunReport::Deferred);
         let runs = [runs, beyond].concat();
-        for engine in long_engines() {
+        for engine in engines() {
             let reports = engine.run_long_pieces(&self.routine, &runs).expect("a kernel");
             for ((run, found), expected) in runs.iter().zip(&reports).zip(&expected) {
                 assert_eq!(found, expected, "{} {run:?} of {}", engine.variant(), self.task.statement.text());
@@ -119,6 +119,10 @@ fn a_gate_and_its_neighbouring_primes_come_from_one_line() {
         run(&[], 2_614_941_710_500, 100),
     ]);
     runs.push(run(&[], 4_194_301 * 4_194_301 - 20_000, 20_001));
+    // The kernel derives the pieces of these. The square of a prime, and the end of a limb, lie in a later piece.
+    runs.extend(
+        [1009 * 1009, 1 << 32].map(|edge| run(&[], edge - 2 * i128::from(SEGMENT) - 7, 3 * SEGMENT + 9)),
+    );
     statement.compare(&runs, &[run(&[], WORD_END - 100, 200), run(&[], WORD_END + 5, 3)]);
 }
 
@@ -138,6 +142,10 @@ fn lines_of_any_stride_and_direction_match_exact_arithmetic() {
         }
     }
     runs.extend([run(&[-3, 100_003], -9000, 50_000), run(&[210, 10_i128.pow(9) + 7], 1, 40_000)]);
+    // These have several pieces. The first line crosses the end of a limb, in each direction, or falls below zero.
+    for outer in [[1, (1 << 32) + 15], [-1, (1 << 32) + 15], [-6, (1 << 32) + 15], [-7, 400_009]] {
+        runs.push(run(&outer, -100_001, 2 * SEGMENT + 3));
+    }
     let reports = statement.compare(&runs, &[]);
     let has_hits =
         |report: &&PointRunReport| matches!(report, PointRunReport::Settled(totals) if totals.hits > 0);
@@ -155,6 +163,8 @@ fn the_functions_that_factor_take_their_primes_from_lists() {
     for (a, edge) in [(2, 1031 * 1031), (3, 1 << 32), (1009, 3_i128.pow(13)), (-1, 255_255)] {
         runs.extend(runs_across(&mut rng, &[a], edge));
     }
+    // These have many pieces, on lines that rise and fall.
+    runs.extend([run(&[2], (1 << 32) - 5000, 9001), run(&[-3], 1 << 20, 9001)]);
     // Trial division would take too many turns for these. The second has the most odd factors.
     runs.extend([run(&[1], 1_000_003 * 1_000_003 - 300, 600), run(&[1], 3_710_369_067_405 - 9, 20)]);
     statement.compare(&runs, &[run(&[1], 1 << 44, 200)]);
@@ -197,7 +207,7 @@ fn a_refilled_loop_resumes_each_point_where_it_has_paused() {
 /// Checks the blocks of a task on each engine. Returns the most points that one of them has deferred.
 fn deferred_points(task: &ScanTask) -> u64 {
     let expected = exact_blocks(task);
-    let deferred = long_engines().iter().map(|engine| {
+    let deferred = engines().iter().map(|engine| {
         let control = Control::default();
         let accelerator = GpuAccelerator::new(engine, &control);
         let blocks = scan::scan_task(task, ScanProgress::default(), &accelerator, &mut |_| {}, &control);
@@ -236,9 +246,9 @@ fn runs_wrap_over_the_rows_of_a_box() {
 fn a_card_notices_a_wrong_prime_in_its_table() {
     let task = ScanTask { last: 999, ..whole_task("count(n in 10^6..=10^7: is_prime(n))") };
     let routine = scan::routines(&task, task.first..=task.last).remove(0);
-    // The input ends with the largest prime.
-    let change_last_word = |input: &mut [u8]| input[input.len() - 4] ^= 2;
-    for (_, engine) in drilled(DeviceDrill::WrongScanInput(change_last_word)) {
+    // The table has each prime before its reciprocal. These are of 997, the largest that the sieve needs.
+    let changes: [fn(&mut [u32]); 2] = [|words| words[2 * 166] ^= 2, |words| words[2 * 166 + 1] ^= 2];
+    for (_, engine) in changes.into_iter().flat_map(|change| drilled(DeviceDrill::WrongPrimes(change))) {
         let reports = engine.run_long_pieces(&routine, &[run(&[], 1_000_000, 1000)]);
         assert!(matches!(reports, Err(GpuError::Mismatch { .. })), "{reports:?}");
     }

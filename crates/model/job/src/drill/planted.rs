@@ -2,10 +2,11 @@
 
 use std::num::NonZeroU64;
 
+use serde::{Deserialize, Serialize};
 use wire::unit::Unit;
 
 /// A fault in one unit. It changes the unit's data, and no checker knows of it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlantedFault {
     pub unit: Unit,
     pub site: PlantedSite,
@@ -27,7 +28,7 @@ impl PlantedFault {
 }
 
 /// The part of a unit that is faulty.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PlantedSite {
     /// Multiply-adds of floats.
     Floats,
@@ -38,7 +39,7 @@ pub enum PlantedSite {
 }
 
 /// When a planted fault strikes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PlantedTrigger {
     /// In every round, in the same way.
     Always,

@@ -7,7 +7,7 @@ mod scan;
 mod scan_checkpoint;
 mod scan_claim;
 
-pub use scan::run_scan;
+pub use scan::{resume_scan, run_scan, with_scan_checkpoints};
 
 /// The memory limit for evaluating one expression or one value of a range. It covers numbers of up to
 /// [`EXACT_HELD_BITS_MAX`](wire::limits::EXACT_HELD_BITS_MAX) bits and the scratch space for multiplying two

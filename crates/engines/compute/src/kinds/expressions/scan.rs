@@ -41,6 +41,36 @@ pub fn run_scan<A: Accelerator>(
     engine: Engine,
     control: &Control,
 ) -> Result<ScannedBlocks, A::Error> {
+    with_scan_checkpoints(task, engine, control, |resumed, save| {
+        resume_scan(task, resumed, accelerator, save, control)
+    })
+}
+
+/// Computes the rest of a scan task, and calls `save` wherever it could resume.
+///
+/// # Errors
+/// Fails if the task is cancelled, or the accelerator fails.
+pub fn resume_scan<A: Accelerator>(
+    task: &ScanTask,
+    resumed: ScanProgress,
+    accelerator: &A,
+    save: &mut dyn FnMut(&ScanProgress),
+    control: &Control,
+) -> Result<ScannedBlocks, A::Error> {
+    let blocks = scan_task(task, resumed, accelerator, save, control)?;
+    accelerator.finish().map(|()| ScannedBlocks(blocks))
+}
+
+/// Keeps the checkpoints of [`run_scan`] for a `scan` that may call [`resume_scan`] in another process.
+///
+/// # Errors
+/// Those of `scan`.
+pub fn with_scan_checkpoints<T, E>(
+    task: &ScanTask,
+    engine: Engine,
+    control: &Control,
+    scan: impl FnOnce(ScanProgress, &mut dyn FnMut(&ScanProgress)) -> Result<T, E>,
+) -> Result<T, E> {
     let mut checkpoints = control.checkpoints().map(|store| ScanCheckpoints::new(store, task, engine));
     let resumed = checkpoints.as_ref().map(ScanCheckpoints::load).unwrap_or_default();
     let mut save = |progress: &ScanProgress| {
@@ -48,13 +78,12 @@ pub fn run_scan<A: Accelerator>(
             checkpoints.save_if_due(progress);
         }
     };
-    let blocks = scan_task(task, resumed, accelerator, &mut save, control)
-        .and_then(|blocks| accelerator.finish().map(|()| blocks));
+    let blocks = scan(resumed, &mut save);
     let has_failed = blocks.is_err() && control.check().is_ok();
     if let Some(checkpoints) = checkpoints.filter(|_| has_failed) {
         checkpoints.discard();
     }
-    blocks.map(ScannedBlocks)
+    blocks
 }
 
 impl ComputeKind for ScanTask {

@@ -4,7 +4,7 @@
 //! that each truncation drops. The host then runs the chain on the residues, and compares the results.
 
 use arithmetic::{
-    card::{CardError, CardWorkspace, LongBatch, words_for_bits},
+    card::{CardError, CardWorkspace, LongBatch},
     control::{Interrupted, Site},
     product::limbs::signed,
 };
@@ -134,8 +134,9 @@ impl ChainArithmetic for QueuedChain {
     }
 
     fn truncate(&mut self, a: LongBatch, cut: u64) -> Result<LongBatch, CardError> {
-        self.dropped.push(LongBatch::sum(&[a.shifted(0).below(cut)], words_for_bits(cut))?);
-        LongBatch::sum(&[a.shifted(-signed(cut))], a.words().saturating_sub(cut / 32).max(1))
+        let [high, low] = a.split(cut, a.words().saturating_sub(cut / 32).max(1))?;
+        self.dropped.push(low);
+        Ok(high)
     }
 }
 

@@ -23,7 +23,7 @@ use std::cell::RefCell;
 use arithmetic::{
     card::{CardError, CardProgress, CardWorkspace, LongBatch, SumOfProducts, words_for_bits},
     card_arithmetic::{self, NumberSummary, ScaledNumber, SubtreePlan},
-    control::Interrupted,
+    control::{Cancelled, Interrupted},
     product::limbs::signed,
 };
 
@@ -117,16 +117,19 @@ impl ResidueChecks<'_> {
         copy.ok_or(Interrupted::CardLost)
     }
 
-    /// Sums a subtree, whose `P B`, `Q B` and T must have the residues `forms`. They come back to the host unless long
-    /// numbers are kept on the card.
+    /// Sums a subtree, whose `P B`, `Q B` and T must have the residues that `forms` computes meanwhile. They come back
+    /// to the host unless long numbers are kept on the card.
     pub(in crate::constants) fn subtree_on_card(
         &self,
         plan: &SubtreePlan,
-        forms: [u64; 3],
+        forms: impl Fn() -> Result<[u64; 3], Cancelled>,
         progress: CardProgress<'_>,
     ) -> Option<[CheckedInt; 3]> {
         self.control.on_card(|workspace| {
-            let [p, q, t] = self.reported(&plan.sum(workspace)?, progress)?;
+            let sums = plan.sum(workspace)?;
+            workspace.begin();
+            let forms = forms().map_err(|_| CardError::Stopped)?;
+            let [p, q, t] = self.reported(&sums, progress)?;
             require([p.form, q.form, t.form] == forms)?;
             Ok(if self.keeps_on_card { [p, q, t] } else { [self.read(&p)?, self.read(&q)?, self.read(&t)?] })
         })
@@ -184,11 +187,8 @@ impl ResidueChecks<'_> {
     /// `floor(a / 2^cut)` and the remainder.
     pub(super) fn split_on_card(&self, a: &CheckedInt, cut: u64) -> Option<(CheckedInt, CheckedInt)> {
         self.on_card(&[a], 0, |workspace| {
-            let whole = a.batch(workspace)?;
-            let high =
-                LongBatch::sum(&[whole.shifted(-signed(cut))], words_for_bits(a.bits().saturating_sub(cut)))?;
-            let low = LongBatch::sum(&[whole.shifted(0).below(cut)], words_for_bits(cut))?;
-            let [high, low] = self.reported(&[high, low], &self.goes_on())?;
+            let parts = a.batch(workspace)?.split(cut, words_for_bits(a.bits().saturating_sub(cut)))?;
+            let [high, low] = self.reported(&parts, &self.goes_on())?;
             let form = self.prime().add(self.form_of_shifted(&high, cut), low.form);
             require(form == a.form && !low.is_negative() && low.bits() <= cut)?;
             Ok((high, low))
@@ -280,7 +280,10 @@ impl ResidueChecks<'_> {
                 places,
                 progress,
             )?;
-            require(self.reducer.form_of_decimals(places) == form)
+            require(
+                self.reducer.form_of_decimals_in_chunks(places, self.control.thresholds().chunk_words)
+                    == form,
+            )
         })
     }
 }

@@ -41,16 +41,17 @@ impl SplitTree<'_, '_> {
             return Ok(None);
         }
         let prime = checks.prime();
-        let residues = self.reduced.sum_in_chunks(range.from..range.to, &|| checks.control().check())?;
-        let forms =
-            [prime.multiply(residues.p, residues.b), prime.multiply(residues.q, residues.b), residues.t];
+        let forms = || {
+            let sum = self.reduced.sum_in_chunks(range.from..range.to, &|| checks.control().check())?;
+            let residues = [prime.multiply(sum.p, sum.b), prime.multiply(sum.q, sum.b), sum.t];
+            Ok(residues.map(|residue| prime.montgomery_form(residue)))
+        };
         let reported = Cell::new(0);
         let progress = |permille: u64| {
             let earlier = reported.replace(permille.max(reported.get()));
             self.progress.advanced(range.terms(), earlier..reported.get()).is_ok()
         };
-        let numbers =
-            checks.subtree_on_card(&plan, forms.map(|residue| prime.montgomery_form(residue)), &progress);
+        let numbers = checks.subtree_on_card(&plan, forms, &progress);
         checks.control().check()?;
         let Some([pb, qb, t]) = numbers else { return Ok(None) };
         progress(1000);

@@ -121,6 +121,7 @@ impl ShaderDraft<'_> {
             ("LINES", sieve.lines.len().max(1) as u64),
             ("LINE_WORDS", LINE_WORDS as u64),
             ("MEMORY_WORDS", MEMORY_WORDS.into()),
+            ("HAS_STRETCHES", (schedule == LaneSchedule::Queued).into()),
             ("HAS_SCREEN", sieve.has_screen.into()),
             ("IS_GATED", sieve.rejected.is_some().into()),
             ("REJECTED_COVERAGE", sieve.rejected.unwrap_or_default().0.into()),

@@ -30,7 +30,7 @@ pub(super) fn has_uneven_loop(code: &[Instruction]) -> bool {
     })
 }
 
-/// Returns the function `sieve_lines` of `shaders/scan/queued.wgsl`.
+/// Returns the functions `sieve_lines` and `note_factor` of `shaders/scan/queued.wgsl`.
 pub(super) fn sieve_function(sieve: &SievePlan) -> String {
     let mut opening = Vec::new();
     let mut sieving = Vec::new();
@@ -51,5 +51,10 @@ pub(super) fn sieve_function(sieve: &SievePlan) -> String {
     for line in [opening, sieving, closing].join(&"workgroupBarrier();".to_owned()) {
         function.extend(["    ", &line, "\n"]);
     }
-    function + "    return has_true_primes;\n}\n"
+    // A kernel without lists must not contain their code. See `KernelFamily::Factors`.
+    let listing = if sieve.lists_factors() { "    list_factor(line, number, index, prime);\n" } else { "" };
+    format!(
+        "{function}    return has_true_primes;\n}}\n\
+         fn note_factor(line: Line, number: u32, index: u32, prime: u32) {{\n{listing}}}\n"
+    )
 }

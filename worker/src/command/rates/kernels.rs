@@ -27,7 +27,7 @@ use wire::formula::Formula;
 
 use super::measure::{MeasureError, MeasuredEngine, RUNS, best_prepared_rate, best_rate};
 
-pub(super) const FRACTION_BITS: u32 = 128;
+pub(crate) const FRACTION_BITS: u32 = 128;
 /// The number of 61-bit moduli in an expression measurement.
 const EXPRESSION_PRIMES: usize = 64;
 /// The number of 61-bit moduli in a series measurement, the same as in an audit.
@@ -35,13 +35,13 @@ const SERIES_PRIMES: usize = 4;
 /// The number of modular products per term of pi's series.
 const PRODUCTS_PER_TERM: u32 = 4;
 /// The expression that is checked for n = 1, 2, 3 and so on. It is about the cheapest useful check.
-pub(super) const RANGE_BODY: &str = "n^5 % 30 == n % 30";
+pub(crate) const RANGE_BODY: &str = "n^5 % 30 == n % 30";
 /// The number of values in one parallel chunk of the range kernel's CPU twin.
 const CHUNK_VALUES: u32 = 1 << 16;
 /// The most values of a range, which one task takes.
 const RANGE_VALUES_MAX: u64 = 1 << 39;
 /// The lengths of the factors of long products, from 1 million to 67 million bits.
-pub(super) const FACTOR_BITS: [usize; 3] = [1 << 20, 1 << 23, 1 << 26];
+pub(crate) const FACTOR_BITS: [usize; 3] = [1 << 20, 1 << 23, 1 << 26];
 /// Once a product takes longer than this, longer factors are skipped.
 const PRODUCT_TIME_MAX: Duration = Duration::from_secs(1);
 
@@ -49,18 +49,18 @@ const PRODUCT_TIME_MAX: Duration = Duration::from_secs(1);
 const PI_DECIMALS: RangeInclusive<u64> = 78_125..=10_000_000;
 
 /// The functions take the digit position of `--after`.
-pub(super) struct BenchKernel {
-    pub(super) name: &'static str,
-    pub(super) title: fn(u64) -> String,
-    pub(super) measure: fn(MeasuredEngine<'_>, u64) -> Result<Vec<KernelRate>, MeasureError>,
-    pub(super) form: RateForm,
+pub(crate) struct BenchKernel {
+    pub(crate) name: &'static str,
+    pub(crate) title: fn(u64) -> String,
+    pub(crate) measure: fn(MeasuredEngine<'_>, u64) -> Result<Vec<KernelRate>, MeasureError>,
+    pub(crate) form: RateForm,
     /// The work that the kernel's first measurement stands for, if the closing table has a row for it.
-    pub(super) summary: Option<&'static str>,
+    pub(crate) summary: Option<&'static str>,
 }
 
 /// How the measurements of a kernel are reported.
 #[derive(Clone, Copy)]
-pub(super) enum RateForm {
+pub(crate) enum RateForm {
     /// `items` per second, relative to the CPU. `has_share` says whether a GPU's multiplications are counted.
     AgainstCpu { items: &'static str, has_share: bool },
     /// Values per second, relative to the kernel's CPU twin.
@@ -69,8 +69,11 @@ pub(super) enum RateForm {
     ByFactorLength,
 }
 
+/// The index of `digit_extraction` in [`KERNELS`].
+pub(crate) const DIGIT_EXTRACTION: usize = 0;
+
 /// The kernels, in the order in which each engine runs them.
-pub(super) static KERNELS: [BenchKernel; 6] = [
+pub(crate) static KERNELS: [BenchKernel; 6] = [
     BenchKernel {
         name: "digit_extraction",
         title: |after| {
@@ -130,13 +133,13 @@ pub(super) static KERNELS: [BenchKernel; 6] = [
     },
 ];
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, serde::Serialize, serde::Deserialize)]
 pub(crate) struct KernelRate {
     pub(crate) items_per_s: f64,
     /// The 32-bit multiplications of one item. `None` for the CPU, and where they are not counted.
-    pub(super) multiplications: Option<f64>,
+    pub(crate) multiplications: Option<f64>,
     /// Whether the kernel's CPU twin was measured, and not the engine's own way to compute the task.
-    pub(super) is_twin: bool,
+    pub(crate) is_twin: bool,
 }
 
 impl KernelRate {
@@ -149,7 +152,7 @@ fn variant_of(engine: MeasuredEngine<'_>) -> Option<Variant> {
     if let MeasuredEngine::Gpu(gpu) = engine { Some(gpu.engine.variant()) } else { None }
 }
 
-pub(crate) fn digit_extraction(engine: MeasuredEngine<'_>, after: u64) -> Result<KernelRate, MeasureError> {
+fn digit_extraction(engine: MeasuredEngine<'_>, after: u64) -> Result<KernelRate, MeasureError> {
     let sample_of = |terms| sample(after, terms).ok_or(MeasureError::OutOfReach(after));
     let middle = sample_of(1)?;
     let rate = best_rate(1 << 12..=middle.series.terms(after, FRACTION_BITS), |terms| {

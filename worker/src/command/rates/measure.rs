@@ -2,17 +2,18 @@
 
 use std::{
     ops::RangeInclusive,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
 use arithmetic::{control::Control, residues::SeriesResiduesError};
 use compute::engine;
-use gpu::GpuError;
+use digits::constants;
+use gpu::{GpuCard, GpuEngine, GpuError};
 use job::task::Task;
 use rayon::ThreadPool;
 use wire::formula::Formula;
-
-use crate::gpus::CardLoan;
+use worker::machine::gpus::attach_card;
 
 /// Shorter runs do not count as measurements.
 const RUN_TIME_MIN: Duration = Duration::from_millis(400);
@@ -23,6 +24,9 @@ pub(super) const RUNS: u32 = 3;
 pub(crate) enum MeasureError {
     #[error("{0}")]
     Gpu(#[from] GpuError),
+    /// The message of a card's process.
+    #[error("{message}")]
+    Card { message: String, is_timeout: bool },
     #[error("the CPU benchmark failed: {0}")]
     Cpu(#[from] engine::EngineError),
     #[error("the CPU benchmark of residues failed: {0}")]
@@ -38,10 +42,26 @@ pub(crate) enum MeasureError {
     OutOfReach(u64),
 }
 
+pub(crate) struct MeasuredCard {
+    pub(crate) engine: Arc<GpuEngine>,
+    pub(crate) spare_bytes: u64,
+}
+
+impl MeasuredCard {
+    /// Computes decimals of pi. Returns `false` if the card left a noticeable part of the work to the CPU.
+    pub(super) fn compute_pi(&self, decimals: u64) -> Result<bool, GpuError> {
+        let control = Control::default();
+        attach_card(&control, Box::new(GpuCard::new(Arc::clone(&self.engine), self.spare_bytes)));
+        let is_whole =
+            constants::sample(decimals, &control).is_ok() && control.card_share_permille() >= Some(950);
+        self.engine.first_fault().map_or(Ok(is_whole), Err)
+    }
+}
+
 #[derive(Clone, Copy)]
 pub(crate) enum MeasuredEngine<'e> {
     Cpu(&'e ThreadPool),
-    Gpu(&'e CardLoan),
+    Gpu(&'e MeasuredCard),
 }
 
 impl MeasuredEngine<'_> {

@@ -1,0 +1,280 @@
+//! Opens a worker's cards side by side, and runs work on the one that the caller names.
+
+use std::{
+    io,
+    ops::Range,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread,
+    time::Duration,
+};
+
+use arithmetic::{
+    card::LongCard,
+    control::{Cancelled, Control},
+    residues::{HypergeometricSeries, Modulus, RangeResidues},
+};
+use evaluator::scan::ScanProgress;
+use gpu::{GpuChoice, KernelFamily, Variant, screening::CardScreeningOptions};
+use job::{drill::MachineFault, outcome::Outcome, task::Task};
+use screening::{UnitTester, UnitTrouble};
+use tokio::sync::watch;
+use tracing::{info, warn};
+use wire::{
+    domain::Engine,
+    limits::CARDS_MAX,
+    unit::{Unit, UnitIdentity},
+};
+use worker::machine::gpus::{Gpus, ServingCard};
+
+use super::{
+    decimals::{DECIMALS, RemoteLongCard},
+    failure::{CardFailure, CardWork},
+    listing::{AdapterListing, ListedAdapter},
+    process::CardChannel,
+    protocol::{CardReply, CardRequest},
+    single_use,
+    slot::{FIRST_REOPEN_DELAY, GpuOptions, GpuSlot, REOPEN_DELAY_MAX},
+};
+
+/// The share of a card's memory that a screening tests. The rest is left to the jobs beside it.
+const SCREENED_MEMORY_PERCENT: u8 = 25;
+
+#[derive(Debug, Default)]
+pub(crate) struct GpuPool {
+    /// Unset until the adapters are listed.
+    slots: OnceLock<Vec<Arc<GpuSlot>>>,
+    options: GpuOptions,
+    /// Whether the drill has already destroyed a device.
+    drilled: AtomicBool,
+    /// Tells that a card has entered or left service.
+    changes: watch::Sender<()>,
+}
+
+/// When the families of kernels are compiled and tested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Admission {
+    /// No task then waits for them.
+    AtOnce,
+    /// For a job that runs already, and needs only one of them.
+    AtFirstUse,
+}
+
+impl GpuPool {
+    /// Returns a pool whose cards are still to be opened.
+    pub(crate) fn new(options: GpuOptions) -> Self {
+        Self { options, ..Self::default() }
+    }
+
+    /// Opens one adapter.
+    pub(crate) fn of_one(adapter: ListedAdapter, options: GpuOptions) -> Result<Self, CardFailure> {
+        let pool = Self::new(options);
+        let slot = GpuSlot::new(adapter, options, pool.changes.clone());
+        slot.open(&[])?;
+        Ok(Self { slots: vec![slot].into(), ..pool })
+    }
+
+    /// Opens `adapters`, each on its own thread. One that fails is tried again later. Call it once.
+    pub(crate) fn open(&self, adapters: Vec<ListedAdapter>, admission: Admission) {
+        if adapters.len() > CARDS_MAX {
+            warn!("a worker uses at most {CARDS_MAX} GPUs; start another one for the rest, with --gpu=INDEX");
+        }
+        let new_slot = |adapter| GpuSlot::new(adapter, self.options, self.changes.clone());
+        let slots = self.slots.get_or_init(|| adapters.into_iter().take(CARDS_MAX).map(new_slot).collect());
+        thread::scope(|scope| {
+            for slot in slots {
+                scope.spawn(move || open_card(slot, admission));
+            }
+        });
+    }
+
+    /// For a driver that has failed while it listed its adapters. Tries that again until it works, and then opens the
+    /// adapters that `choose` returns.
+    pub(crate) fn open_once_listed(
+        self: Arc<Self>,
+        error: &CardFailure,
+        choices: Vec<GpuChoice>,
+        choose: impl Fn(AdapterListing) -> Result<Vec<ListedAdapter>, CardFailure> + Send + 'static,
+    ) {
+        warn!(%error, "the GPUs cannot be listed yet; the worker keeps trying, and computes on the CPU");
+        thread::spawn(move || {
+            let mut delay = FIRST_REOPEN_DELAY;
+            let listing = loop {
+                thread::sleep(delay);
+                match single_use::list(&choices, self.options.driving) {
+                    Ok(listing) => break listing,
+                    Err(_) => delay = REOPEN_DELAY_MAX.min(2 * delay),
+                }
+            };
+            match choose(listing) {
+                Ok(adapters) => self.open(adapters, Admission::AtFirstUse),
+                Err(error) => warn!(%error, "the worker goes on without GPUs"),
+            }
+        });
+    }
+
+    fn slots(&self) -> impl Iterator<Item = &Arc<GpuSlot>> {
+        self.slots.get().into_iter().flatten()
+    }
+
+    fn slot(&self, card: Unit) -> Option<&Arc<GpuSlot>> {
+        self.slots().find(|slot| slot.adapter.identity.unit == card)
+    }
+
+    /// A drill may destroy the first device that gets work.
+    fn channel_for(
+        &self,
+        card: Unit,
+        family: KernelFamily,
+        work: &CardWork,
+    ) -> Option<(CardChannel, Variant)> {
+        let (channel, variant) = self.slot(card)?.channel_for(family, work)?;
+        if self.options.drill == Some(MachineFault::GpuLost) && !self.drilled.swap(true, Ordering::Relaxed) {
+            channel.ask(&CardRequest::Destroy(variant)).ok()?;
+        }
+        Some((channel, variant))
+    }
+
+    /// Returns `None` if the card declines the task or fails, or if the task is cancelled.
+    fn compute(
+        &self,
+        card: Unit,
+        task: &Task,
+        resumed: ScanProgress,
+        save: &mut dyn FnMut(&ScanProgress),
+        control: &Control,
+    ) -> Option<Outcome> {
+        let family = KernelFamily::of(task).filter(|family| *family != KernelFamily::LongIntegers)?;
+        let statement = task.extent().filter(|_| family.is_generated());
+        let work = statement.map_or(CardWork::Tasks(family), |extent| CardWork::Statement(extent.routine));
+        let (channel, variant) = self.channel_for(card, family, &work)?;
+        control.check().ok()?;
+        channel.send(&CardRequest::Compute { variant, task: task.to_bytes().into(), resumed }, &[]);
+        let reply = channel.wait(|progress| {
+            control.set_permille(progress.permille);
+            progress.resumable.iter().for_each(&mut *save);
+            control.check().is_ok()
+        });
+        let CardReply::Computed { outcome, card_work, host_work } = reply.ok()??.body else { return None };
+        let outcome = Outcome::from_bytes(&outcome, outcome.len()).map_err(|_| channel.unexpected()).ok()?;
+        self.slot(card)?.note_success(&work);
+        control.count_work(Engine::Gpu, card_work);
+        control.count_work(Engine::Cpu, host_work);
+        control.set_permille(1000);
+        Some(outcome)
+    }
+
+    /// Returns `None` as [`GpuPool::compute`] does.
+    fn sum_series(
+        &self,
+        card: Unit,
+        series: HypergeometricSeries,
+        terms: Range<u64>,
+        moduli: &[Modulus],
+        control: &Control,
+    ) -> Option<Vec<RangeResidues>> {
+        let work = CardWork::Tasks(KernelFamily::Audits);
+        let (channel, variant) = self.channel_for(card, KernelFamily::Audits, &work)?;
+        let values = moduli.iter().map(Modulus::value).collect();
+        channel.send(&CardRequest::SumSeries { variant, series, terms, moduli: values }, &[]);
+        let reply = channel.wait(|progress| {
+            control.set_permille(progress.permille);
+            control.check().is_ok()
+        });
+        let CardReply::Residues(residues) = reply.ok()??.body else { return None };
+        self.slot(card)?.note_success(&work);
+        (residues.len() == moduli.len()).then_some(residues)
+    }
+}
+
+fn open_card(slot: &Arc<GpuSlot>, admission: Admission) {
+    let adapter = &slot.adapter;
+    let at_once: &[KernelFamily] = match admission {
+        Admission::AtOnce if adapter.is_hardware => &KernelFamily::ALL,
+        // A software adapter compiles slowly, and gets the other work only on demand.
+        Admission::AtOnce => &[KernelFamily::HexDigits, KernelFamily::Ranges],
+        Admission::AtFirstUse => &[],
+    };
+    match slot.open(at_once) {
+        Ok(kernels) => info!(
+            device = adapter.device_name, driver = adapter.driver, %kernels,
+            "a GPU is in service: its known-answer tests passed"
+        ),
+        Err(error) if slot.reopen_later(&error, Duration::ZERO).is_some() => {
+            warn!(%error, "a GPU is not taken into service yet; the worker keeps trying, and computes on the CPU");
+        }
+        Err(error) => warn!(%error, "a GPU is not taken into service; its tasks are computed on the CPU"),
+    }
+}
+
+impl Gpus for GpuPool {
+    fn in_service(&self) -> Vec<ServingCard> {
+        self.slots().filter_map(|slot| slot.serving()).collect()
+    }
+
+    fn cards(&self) -> Vec<UnitIdentity> {
+        self.slots().map(|slot| slot.adapter.identity.clone()).collect()
+    }
+
+    fn wrong_cards(&self) -> Vec<Unit> {
+        self.slots().filter(|slot| slot.is_wrong()).map(|slot| slot.adapter.identity.unit).collect()
+    }
+
+    fn open_for_screening(&self, card: Unit) -> Result<Box<dyn UnitTester>, UnitTrouble> {
+        let slot = self.slot(card).ok_or_else(|| UnitTrouble(format!("this worker has no {card}")))?;
+        let options = CardScreeningOptions {
+            memory_percent: SCREENED_MEMORY_PERCENT,
+            ..CardScreeningOptions::default()
+        };
+        let options = match self.options.drill {
+            Some(MachineFault::GpuBitFlip) => options.with_bit_flip(card),
+            Some(MachineFault::Planted(fault)) => CardScreeningOptions { planted: Some(fault), ..options },
+            Some(MachineFault::GpuLost | MachineFault::Memory) | None => options,
+        };
+        single_use::open_tester(&slot.adapter, self.options.driving, options)
+    }
+
+    fn run(&self, card: Unit, task: &Task, control: &Control) -> Result<Option<Outcome>, Cancelled> {
+        let computed = gpu::with_checkpoints(task, control, |resumed, save| {
+            self.compute(card, task, resumed, save, control).ok_or(())
+        });
+        control.check().map(|()| computed.ok())
+    }
+
+    fn series_residues(
+        &self,
+        card: Unit,
+        series: &HypergeometricSeries,
+        range: Range<u64>,
+        moduli: &[Modulus],
+        control: &Control,
+    ) -> Result<Option<Vec<RangeResidues>>, Cancelled> {
+        let residues = self.sum_series(card, series.clone(), range, moduli, control);
+        control.check().map(|()| residues)
+    }
+
+    fn long_card(&self, card: Unit) -> Option<Box<dyn LongCard>> {
+        let (channel, variant) = self.channel_for(card, KernelFamily::LongIntegers, &DECIMALS)?;
+        Some(Box::new(RemoteLongCard::new(Arc::clone(self.slot(card)?), channel, variant)))
+    }
+
+    fn prepare(&self, card: Unit, task: &Task) {
+        if let Some((slot, family)) = self.slot(card).zip(KernelFamily::of(task)) {
+            slot.channel_for(family, &CardWork::Tasks(family));
+        }
+    }
+
+    fn drop_caches(&self) -> io::Result<()> {
+        if self.cards().is_empty() {
+            return Ok(());
+        }
+        self.slots().for_each(|slot| slot.mark_stale());
+        gpu::shader_cache::clear()
+    }
+
+    fn changes(&self) -> watch::Receiver<()> {
+        self.changes.subscribe()
+    }
+}
