@@ -1,9 +1,9 @@
 //! Measures what decimals on a card leave to the host, which bounds the gain of any card:
 //! `cargo bench -p quorate-benches --bench cards`. It needs Linux, `cc` and Mesa's software driver, and no card.
 //!
-//! `worker compute` runs on one thread, with and without `--gpu`, and `cards/meter.c` meters that thread. Opening the
-//! card and compiling happen on other threads. `QUORATE_BASELINE` names another version's `coordinator`, with its `worker`
-//! beside it, which then takes turns with ours.
+//! `worker compute` runs on one thread, with and without `--gpu`, and `cards/meter.c` meters that thread and those
+//! of the card's process. Opening the card and compiling happen on other threads. `QUORATE_BASELINE` names another version's
+//! `coordinator`, with its `worker` beside it, which then takes turns with ours.
 //!
 //! Options: `--items N` (the decimals of the long value, default 10^7, which runs once), `--rounds R` (default 5).
 
@@ -18,7 +18,7 @@ use std::{
 use quorate_benches::{
     arguments::measure_with,
     executable::{build, command, run},
-    meter::{install_meter, on_software_driver, reports},
+    meter::{install_meter, metered_report, on_software_driver, report},
     timing::Rounds,
 };
 use serde_json::Value;
@@ -29,7 +29,7 @@ const PRODUCT_FACTOR_BITS: u32 = 1 << 23;
 /// The runs without a card are short, so each round has several.
 const CPU_RUNS: usize = 7;
 
-type ReportsResult = Result<Value, Box<dyn Error>>;
+type ReportResult = Result<Value, Box<dyn Error>>;
 
 struct CardRow {
     constant: &'static str,
@@ -81,26 +81,26 @@ fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box
     };
     let mut alone = Rounds::default();
     let mut hosts = Rounds::default();
+    let mut idle = Rounds::default();
     let mut bytes = Rounds::default();
     for _ in 0..rounds {
         let mut digests = Vec::new();
-        let mut in_turns = |run: &dyn Fn(&PathBuf) -> ReportsResult| {
+        let mut in_turns = |run: &dyn Fn(&PathBuf) -> ReportResult| {
             let runs = workers.iter().map(run).collect::<Result<Vec<_>, _>>()?;
-            digests.extend(runs.iter().map(|run| run[0]["digests"].clone()));
+            digests.extend(runs.iter().map(|run| run["digests"].clone()));
             Ok::<_, Box<dyn Error>>(runs)
         };
         for _ in 0..CPU_RUNS {
-            let runs = in_turns(&|worker| reports(&mut compute(worker)))?;
-            alone.push(runs.iter().map(|run| run[0]["elapsed_s"].as_f64()).collect());
+            let runs = in_turns(&|worker| report(&mut compute(worker)))?;
+            alone.push(runs.iter().map(|run| run["elapsed_s"].as_f64()).collect());
         }
-        let runs = in_turns(&|worker| {
-            reports(compute(worker).arg("--gpu").env("LD_PRELOAD", dir.join("meter.so")))
-        })?;
+        let runs = in_turns(&|worker| metered_report(compute(worker).arg("--gpu"), dir))?;
         if digests.iter().any(|digest| *digest != digests[0]) {
             return Err(format!("{constant} by {formula}: the outcomes differ").into());
         }
-        hosts.push(runs.iter().map(|run| run[1]["host_s"].as_f64()).collect());
-        bytes.push(runs.iter().map(|run| run[1]["bytes"].as_f64()).collect());
+        hosts.push(runs.iter().map(|run| run["host_s"].as_f64()).collect());
+        idle.push(runs.iter().map(|run| run["idle_s"].as_f64()).collect());
+        bytes.push(runs.iter().map(|run| run["copied_bytes"].as_f64()).collect());
     }
     println!("{decimals} decimals of {constant} by {formula} (medians; rounds: {rounds})");
     print_figures("seconds of one core without a card", |version| alone.median(version));
@@ -109,6 +109,9 @@ fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box
     }
     print_figures("of that time stay on the host of a card", |version| {
         Some(hosts.median(version)? / alone.median(version)?)
+    });
+    print_figures("of that time stay on the host while the card has nothing to do", |version| {
+        Some(idle.median(version)? / alone.median(version)?)
     });
     print_figures("bytes are copied for each decimal", |version| {
         Some(bytes.median(version)? / f64::from(decimals))
@@ -120,8 +123,8 @@ fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box
 fn measure_product(workers: &[PathBuf], dir: &Path) -> Result<(), Box<dyn Error>> {
     let mut seconds = Vec::new();
     for worker in workers {
-        let report = reports(on_software_driver(worker, dir).arg("bench"))?;
-        let rows = report[0]["long_products"].as_array().into_iter().flatten();
+        let report = report(on_software_driver(worker, dir).arg("bench"))?;
+        let rows = report["long_products"].as_array().into_iter().flatten();
         let is_wanted = |row: &&Value| {
             row["factor_bits"] == PRODUCT_FACTOR_BITS && row["share_of_integer_peak"].is_number()
         };

@@ -27,7 +27,7 @@ use quorate_benches::{
     arguments::measure_rows_with,
     cluster::BenchCluster,
     executable::{build, cargo, command, command_at, cpu_s_of, run, run_timed},
-    meter::{install_meter, on_software_driver, reports},
+    meter::{install_meter, metered_report, on_software_driver},
     timing::Rounds,
 };
 use wire::domain::Engine;
@@ -371,10 +371,9 @@ impl RangeBench<'_> {
             let dir = tempfile::tempdir_in(self.dir)?;
             let value = dir.path().join("value.txt");
             let mut worker = on_software_driver(&self.ours.with_file_name("worker"), self.dir);
-            worker.env("LD_PRELOAD", self.dir.join("meter.so"));
             worker.args(["compute", "--gpu", "--threads", "1", "--out"]).arg(&value);
-            let reports = reports(worker.arg(self.job_file_with(&text, "", "tasks = 1\n")?))?;
-            let seconds = reports[1]["host_s"].as_f64().ok_or("the card has got no work")?;
+            let report = metered_report(worker.arg(self.job_file_with(&text, "", "tasks = 1\n")?), self.dir)?;
+            let seconds = report["host_s"].as_f64().ok_or("the meter has no time")?;
             Ok(TimedAnswer { answer: first_answer(&value)?, seconds })
         };
         let times = self.in_turns(|| Ok(vec![Some(on_card()?), Some(self.on_cpu(self.ours, &text)?)]))?;

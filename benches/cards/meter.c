@@ -1,34 +1,52 @@
-// A Vulkan driver that hands its work to Mesa's software driver, and meters the last thread that submits work. At the
-// end it prints that thread's processor time and the bytes that it had copied. The driver computes on other threads.
+// A Vulkan driver that hands its work to Mesa's software driver. If it is also preloaded, it meters the threads of a worker
+// that work for the card: the last one that submits work, and those with the names below. The driver computes on other
+// threads. Each process keeps its `Reading` in the file `reading-PID`, since a card's process is ended by a signal.
 //
-// If the library is also preloaded, the thread's clock counts only a hundredth of its waits for the driver. It then sizes
-// its submissions as for a card that is a hundred times as fast.
+// A thread's clock counts only a hundredth of its waits for the driver. It therefore sizes its submissions as for a card
+// that is a hundred times as fast.
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
 #include <time.h>
+#include <unistd.h>
 
 typedef void *Handle;
 typedef void *Resolver(Handle, const char *);
 typedef struct { uint64_t from, to, bytes; } Region;
+typedef struct { clockid_t clock; int64_t ns; } MeteredThread;
+typedef struct {
+    int64_t host_ns;
+    // The time of these threads, and of the parent process, between a submission and the end of the wait for it.
+    int64_t overlapped_ns;
+    int64_t copied_bytes;
+} Reading;
 
-enum { CARD_SPEED = 100, NS_PER_S = 1000000000 };
+enum { CARD_SPEED = 100, NS_PER_S = 1000000000, THREADS_MAX = 64 };
+static const char *const NAMES[] = {"compute-", "card", "requests", "watchdog", "points-", NULL};
 
 static Resolver *mesa_for_device;
 static void (*mesa_copy)(Handle, Handle, Handle, uint32_t, const Region *);
+static void (*mesa_free)(Handle, Handle, void *);
+static int (*mesa_submit)(Handle, uint32_t, void *, Handle);
 static int (*mesa_wait)(Handle, void *, uint64_t);
 static int (*system_clock)(clockid_t, struct timespec *);
 
 static _Thread_local int64_t hidden_ns;
-static _Thread_local uint64_t own_bytes;
+static _Thread_local int64_t submitted_at_ns;
 static pthread_key_t exit_hook;
-// These describe the metered thread.
-static _Atomic clockid_t thread_clock;
-static _Atomic int64_t thread_ns;
-static _Atomic uint64_t thread_bytes;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+// The first is the one that submits.
+static MeteredThread threads[THREADS_MAX];
+static int thread_count = 1;
+static clockid_t parent_clock;
+static Reading *reading;
 
 static int64_t read_ns(clockid_t clock) {
     struct timespec time;
@@ -45,39 +63,103 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     return 0;
 }
 
-// The clock of a thread that has ended cannot be read, so this also runs as each copying thread ends.
-static void note_time(void *unused) {
-    int64_t ns = read_ns(thread_clock);
-    if (ns >= 0) thread_ns = ns;
+// The clock of a thread that has ended cannot be read, so this also runs as each metered thread ends.
+static void note_times(void *unused) {
+    pthread_mutex_lock(&lock);
+    for (MeteredThread *thread = threads; thread < threads + thread_count; thread++) {
+        int64_t ns = thread->clock ? read_ns(thread->clock) : -1;
+        if (ns < 0) continue;
+        reading->host_ns += ns - thread->ns;
+        thread->ns = ns;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+static int64_t both_processes_ns(void) {
+    note_times(NULL);
+    return reading->host_ns + read_ns(parent_clock);
+}
+
+static MeteredThread this_thread(void) {
+    MeteredThread thread = {0};
+    pthread_getcpuclockid(pthread_self(), &thread.clock);
+    pthread_setspecific(exit_hook, &exit_hook);
+    return thread;
 }
 
 __attribute__((constructor)) static void begin(void) {
-    pthread_key_create(&exit_hook, note_time);
+    pthread_key_create(&exit_hook, note_times);
+    clock_getcpuclockid(getppid(), &parent_clock);
+    char name[32];
+    snprintf(name, sizeof name, "reading-%d", getpid());
+    int file = open(name, O_RDWR | O_CREAT | O_TRUNC, 0600);
+    if (ftruncate(file, sizeof *reading) != 0) abort();
+    reading = mmap(NULL, sizeof *reading, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    close(file);
 }
 
-__attribute__((destructor)) static void report(void) {
-    if (!thread_bytes) return;
-    note_time(NULL);
-    printf("{\"host_s\": %f, \"bytes\": %lu}\n", (double)thread_ns / NS_PER_S, (unsigned long)thread_bytes);
+__attribute__((destructor)) static void end(void) {
+    note_times(NULL);
+}
+
+// Each of Rust's threads names itself.
+int pthread_setname_np(pthread_t thread, const char *name) {
+    pthread_mutex_lock(&lock);
+    for (const char *const *start = NAMES; *start && thread_count < THREADS_MAX; start++) {
+        if (strstr(name, *start) == name) threads[thread_count++] = this_thread();
+    }
+    pthread_mutex_unlock(&lock);
+    int (*set_name)(pthread_t, const char *) = dlsym(RTLD_NEXT, __func__);
+    return set_name(thread, name);
+}
+
+// A reply may be the last thing that a card's process does.
+ssize_t send(int socket, const void *bytes, size_t length, int flags) {
+    ssize_t sent = sendto(socket, bytes, length, flags, NULL, 0);
+    if (sent > 0 && hidden_ns) note_times(NULL);
+    return sent;
 }
 
 static void copy(Handle commands, Handle from, Handle to, uint32_t count, const Region *regions) {
-    for (const Region *region = regions; region < regions + count; region++) own_bytes += region->bytes;
+    MeteredThread own = this_thread();
+    // What came before has opened and tested the card.
+    if (own.clock != threads[0].clock) {
+        note_times(NULL);
+        pthread_mutex_lock(&lock);
+        threads[0] = own;
+        *reading = (Reading){0};
+        pthread_mutex_unlock(&lock);
+    }
+    for (const Region *region = regions; region < regions + count; region++) reading->copied_bytes += region->bytes;
     mesa_copy(commands, from, to, count, regions);
-    clockid_t own_clock;
-    pthread_getcpuclockid(pthread_self(), &own_clock);
-    pthread_setspecific(exit_hook, &exit_hook);
-    thread_clock = own_clock;
-    thread_bytes = own_bytes;
+}
+
+// The software driver returns each page of the card's memory to the system, which is no work of a card's host.
+static void free_memory(Handle device, Handle memory, void *allocator) {
+    int64_t start_ns = read_ns(CLOCK_THREAD_CPUTIME_ID);
+    mesa_free(device, memory, allocator);
+    pthread_mutex_lock(&lock);
+    if (this_thread().clock == threads[0].clock) threads[0].ns += read_ns(CLOCK_THREAD_CPUTIME_ID) - start_ns;
+    pthread_mutex_unlock(&lock);
+}
+
+static int submit(Handle queue, uint32_t count, void *work, Handle fence) {
+    int result = mesa_submit(queue, count, work, fence);
+    if (!submitted_at_ns) submitted_at_ns = both_processes_ns();
+    return result;
 }
 
 static int wait_for(Handle device, void *semaphores, uint64_t timeout) {
+    // The main thread times the kernels for half a second, which would take a minute.
+    if (gettid() == getpid()) return mesa_wait(device, semaphores, timeout);
     // The driver's own deadline needs the true clock.
     int64_t earlier_ns = hidden_ns;
     hidden_ns = 0;
     int64_t start_ns = read_ns(CLOCK_MONOTONIC);
     int result = mesa_wait(device, semaphores, timeout);
     hidden_ns = earlier_ns + (read_ns(CLOCK_MONOTONIC) - start_ns) / CARD_SPEED * (CARD_SPEED - 1);
+    if (submitted_at_ns) reading->overlapped_ns += both_processes_ns() - submitted_at_ns;
+    submitted_at_ns = 0;
     return result;
 }
 
@@ -86,6 +168,14 @@ static void *for_device(Handle device, const char *name) {
     if (strcmp(name, "vkCmdCopyBuffer") == 0) {
         mesa_copy = function;
         return copy;
+    }
+    if (strcmp(name, "vkFreeMemory") == 0) {
+        mesa_free = function;
+        return free_memory;
+    }
+    if (strcmp(name, "vkQueueSubmit") == 0) {
+        mesa_submit = function;
+        return submit;
     }
     if (function && strstr(name, "vkWaitSemaphores")) {
         mesa_wait = function;

@@ -1,4 +1,4 @@
-//! Runs a worker on Mesa's software driver behind `cards/meter.c`, which meters the thread that feeds the card.
+//! Runs a worker on Mesa's software driver behind `cards/meter.c`, which meters the threads that feed the card.
 
 use std::{error::Error, fs, path::Path, process::Command};
 
@@ -30,11 +30,44 @@ pub fn on_software_driver(worker: &Path, dir: &Path) -> Command {
     command
 }
 
-/// Returns the command's report, and then the meter's if it has one.
+/// Returns the command's report.
 ///
 /// # Errors
 /// Fails if the command does, or prints something else.
-pub fn reports(command: &mut Command) -> Result<Value, Box<dyn Error>> {
-    let printed = run(command.arg("--json"))?;
-    Ok(serde_json::Deserializer::from_slice(&printed).into_iter::<Value>().collect::<Result<_, _>>()?)
+pub fn report(command: &mut Command) -> Result<Value, Box<dyn Error>> {
+    Ok(serde_json::from_slice(&run(command.arg("--json"))?)?)
+}
+
+/// Like [`report`], with the readings of the meter in `dir`, summed over the command's processes: `host_s`, `idle_s` for
+/// the part of it in which the card had nothing to do, and `copied_bytes`.
+///
+/// # Errors
+/// Fails as [`report`] does, or if the card has got no work.
+#[expect(clippy::cast_precision_loss, reason = "a measurement")]
+pub fn metered_report(command: &mut Command, dir: &Path) -> Result<Value, Box<dyn Error>> {
+    take_readings(dir)?;
+    let mut report = report(command.env("LD_PRELOAD", dir.join("meter.so")))?;
+    let [host_ns, overlapped_ns, copied_bytes] = take_readings(dir)?;
+    if copied_bytes == 0 {
+        return Err("the card has got no work".into());
+    }
+    report["host_s"] = json!(host_ns as f64 / 1e9);
+    report["idle_s"] = json!((host_ns - overlapped_ns) as f64 / 1e9);
+    report["copied_bytes"] = json!(copied_bytes);
+    Ok(report)
+}
+
+/// Sums the fields of the meter's files, and removes these.
+fn take_readings(dir: &Path) -> Result<[i64; 3], Box<dyn Error>> {
+    let mut sums = [0; 3];
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        if entry.file_name().to_string_lossy().starts_with("reading-") {
+            for (sum, field) in sums.iter_mut().zip(fs::read(entry.path())?.as_chunks().0) {
+                *sum += i64::from_ne_bytes(*field);
+            }
+            fs::remove_file(entry.path())?;
+        }
+    }
+    Ok(sums)
 }
