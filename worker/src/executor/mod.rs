@@ -3,12 +3,13 @@
 //!
 //! Light tasks and questions each have a queue with its own threads (`light_queue`), so they run alongside heavy
 //! tasks. Heavy tasks, GPU tasks and tasks too large to fit in a lease each get a tokio task, which waits for
-//! a slot and for memory ([`crate::machine::memory`]). A cancelled computation that does not stop is abandoned with
-//! its thread pool (`pools`). A screening takes no slot, and runs on threads of its own. A task that a card may
-//! compute first waits for its lane (`cards`).
+//! a slot and for memory ([`crate::machine::memory`]). A heavy task then starts on a free thread (`heavy_queue`).
+//! A cancelled computation that does not stop is abandoned with its thread pool (`pools`). A screening takes no slot,
+//! and runs on threads of its own. A task that a card may compute first waits for its lane (`cards`).
 
 mod audit;
 mod cards;
+mod heavy_queue;
 mod light_queue;
 mod pools;
 mod units;
@@ -567,7 +568,7 @@ impl Executor {
         let pending = || work.lock().unwrap_or_else(PoisonError::into_inner);
         let begin = |pool: &Arc<ComputePool>| {
             let work = Arc::clone(&work);
-            pool.threads.spawn_fifo(move || {
+            pool.tasks.push(move || {
                 let begun = work.lock().unwrap_or_else(PoisonError::into_inner).take();
                 if let Some(work) = begun {
                     work();

@@ -16,6 +16,7 @@ use std::{
 use rayon::{ThreadPool, ThreadPoolBuildError};
 use tracing::{debug, warn};
 
+use super::heavy_queue::HeavyQueue;
 use crate::machine::confinement::Confinement;
 
 /// Holds the pool that receives new work.
@@ -29,7 +30,8 @@ pub(super) struct ComputePools {
 /// A thread pool that can be retired.
 #[derive(Debug)]
 pub(super) struct ComputePool {
-    pub(super) threads: Arc<ThreadPool>,
+    pub(super) threads: ThreadPool,
+    pub(super) tasks: HeavyQueue,
     thread_ids: Arc<Mutex<Vec<OsThreadId>>>,
     /// The number of heavy tasks in this pool that a caller still awaits.
     awaited: AtomicUsize,
@@ -59,8 +61,8 @@ impl ComputePools {
 
     /// Starts a pool for the host's part of decimals on a card. In the common pool, that part would wait for the tasks of
     /// the cores, and they would wait for the card.
-    pub(super) fn beside_card(&self) -> Result<Arc<ThreadPool>, ThreadPoolBuildError> {
-        Ok(ComputePool::new(self.threads, &self.confinement)?.threads)
+    pub(super) fn beside_card(&self) -> Result<ThreadPool, ThreadPoolBuildError> {
+        start_threads(self.threads, &self.confinement, || {})
     }
 
     /// Replaces a blocked pool with a new one, unless it has been replaced already.
@@ -87,15 +89,11 @@ impl ComputePool {
     fn new(threads: NonZeroUsize, confinement: &Arc<Confinement>) -> Result<Self, ThreadPoolBuildError> {
         let thread_ids = Arc::<Mutex<Vec<OsThreadId>>>::default();
         let known = Arc::clone(&thread_ids);
-        let pool = confinement
-            .pool(move || known.lock().unwrap_or_else(PoisonError::into_inner).push(this_thread()))
-            .num_threads(threads.get())
-            .thread_name(|number| format!("compute-{number}"))
-            // The panic hook has already printed the panic, and the caller sees its result channel close.
-            .panic_handler(|_| {})
-            .build()?;
+        let note_id = move || known.lock().unwrap_or_else(PoisonError::into_inner).push(this_thread());
+        let threads = start_threads(threads, confinement, note_id)?;
+        let tasks = HeavyQueue::on(&threads)?;
         let (awaited, is_retired) = Default::default();
-        Ok(Self { threads: Arc::new(pool), thread_ids, awaited, is_retired })
+        Ok(Self { threads, tasks, thread_ids, awaited, is_retired })
     }
 
     /// Registers a heavy task that a caller awaits.
@@ -127,6 +125,18 @@ impl Drop for PoolClaim {
         self.0.awaited.fetch_sub(1, Ordering::AcqRel);
         self.0.deprioritize_if_unused();
     }
+}
+
+fn start_threads(
+    threads: NonZeroUsize,
+    confinement: &Arc<Confinement>,
+    on_start: impl Fn() + Send + Sync + 'static,
+) -> Result<ThreadPool, ThreadPoolBuildError> {
+    confinement
+        .pool(on_start)
+        .num_threads(threads.get())
+        .thread_name(|number| format!("compute-{number}"))
+        .build()
 }
 
 /// An operating system thread id.

@@ -358,7 +358,8 @@ impl GpuSlot {
             match slot.open(&[]) {
                 Ok(kernels) => {
                     let device = &slot.adapter.device_name;
-                    return info!(device, %kernels, "a GPU is in service again: its known-answer tests passed");
+                    // A log that shows only warnings, as a peer's does, has said that the card left.
+                    return warn!(device, %kernels, "a GPU is in service again: its known-answer tests passed");
                 }
                 Err(error) if slot.is_wrong() => {
                     return warn!(%error, "a GPU stays out of service until the worker is started again");
