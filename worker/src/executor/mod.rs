@@ -724,6 +724,7 @@ impl Executor {
         let (outcome, witness) = computed.map_err(|error| match error {
             EngineError::Cancelled(_) => NotComputed::Cancelled,
             EngineError::Hardware(fault) => NotComputed::Hardware(fault),
+            EngineError::Differs(difference) => NotComputed::Failed(difference.to_string()),
             EngineError::Impossible(reason) => NotComputed::Failed(reason.to_string()),
         })?;
         Ok(TracedOutcome { outcome, witness, origin: OutcomeOrigin::cpu(unit) })

@@ -113,6 +113,7 @@ pub struct Control(Arc<ControlState>);
 struct ControlState {
     cancelled: AtomicBool,
     has_low_thresholds: AtomicBool,
+    has_slip: AtomicBool,
     permille: AtomicU16,
     phases: Mutex<Vec<Phase>>,
     whereabouts: Mutex<Whereabouts>,
@@ -160,6 +161,15 @@ impl Control {
     #[inline]
     pub fn thresholds(&self) -> &'static Thresholds {
         if self.0.has_low_thresholds.load(Ordering::Relaxed) { &Thresholds::LOW } else { &Thresholds::TUNED }
+    }
+
+    /// Plants a fault of the program, for a drill: the rewrite of running sums adds two terms too many.
+    pub fn plant_slip(&self) {
+        self.0.has_slip.store(true, Ordering::Relaxed);
+    }
+
+    pub fn has_slip(&self) -> bool {
+        self.0.has_slip.load(Ordering::Relaxed)
     }
 
     /// Makes computations that support checkpoints write them and resume from them. Only the first call has

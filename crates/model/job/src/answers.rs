@@ -42,6 +42,9 @@ pub enum Version {
     /// Statements have complex numbers, integrals, infinite sums and products, and more special functions. Only
     /// expressions get this version.
     Eighth,
+    /// A rewrite never costs an answer, a `for` looks on after a refused value, and a value that is printed rounded
+    /// says so. Only expressions get this version.
+    Ninth,
 }
 
 /// A version that only a newer release supports.
@@ -51,9 +54,9 @@ pub struct UnknownVersion(u32);
 
 impl Version {
     /// The version of newly submitted expressions.
-    pub const NEWEST: Self = Self::Eighth;
+    pub const NEWEST: Self = Self::Ninth;
     /// The highest version that this release supports, for any kind of job.
-    pub const HIGHEST: Self = Self::Eighth;
+    pub const HIGHEST: Self = Self::Ninth;
 
     #[must_use]
     pub const fn number(self) -> u32 {
@@ -66,6 +69,7 @@ impl Version {
             Self::Sixth => 6,
             Self::Seventh => 7,
             Self::Eighth => 8,
+            Self::Ninth => 9,
         }
     }
 
@@ -95,6 +99,7 @@ impl TryFrom<u32> for Version {
             6 => Ok(Self::Sixth),
             7 => Ok(Self::Seventh),
             8 => Ok(Self::Eighth),
+            9 => Ok(Self::Ninth),
             _ => Err(UnknownVersion(number)),
         }
     }

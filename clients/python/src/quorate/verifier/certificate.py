@@ -91,7 +91,7 @@ class Job:
         """Begin with the submission. If workers are trusted, they alone must carry each verdict."""
         self.trusted_workers = trusted_workers
         self.id, nonce, _, self.policy, text, digest, *answers = submitted
-        demand(answers in ([], [2], [3], [4], [5], [6], [7], [8]), "the answers are of an unknown version")
+        demand(answers in ([], [2], [3], [4], [5], [6], [7], [8], [9]), "the answers are of an unknown version")
         of_file = None if file is None else derive("expression file", file)
         demand(of_file == digest, "the expression file is another")
         raw = text.encode()

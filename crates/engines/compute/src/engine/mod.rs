@@ -5,8 +5,12 @@
 
 use std::num::NonZeroUsize;
 
-use arithmetic::control::Control;
-use job::{outcome::Outcome, task::Task};
+use arithmetic::control::{Cancelled, Control};
+use job::{
+    expressions::{ComparedPlace, Difference},
+    outcome::Outcome,
+    task::Task,
+};
 use wire::formula::Formula;
 
 use crate::{audit::Witness, kinds};
@@ -22,6 +26,19 @@ pub use arithmetic::cpu::cpu_name;
 /// [`EngineError`] if the task is cancelled or exceeds a limit of this machine.
 pub fn run_on_cpu(task: &Task, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
     kinds::of(task).compute(formula, control)
+}
+
+/// Repeats a comparison of the fast pass with the reference evaluator, on the CPU. Returns `None` if they agree there,
+/// or if the task has no such place. The place may come from a liar, and costs at most as much as the task.
+///
+/// # Errors
+/// Returns [`Cancelled`] if the comparison is cancelled.
+pub fn compare_at(
+    task: &Task,
+    place: &ComparedPlace,
+    control: &Control,
+) -> Result<Option<Difference>, Cancelled> {
+    kinds::of(task).compare_at(place, control)
 }
 
 /// Computes a task and the witness for its audit ([`crate::audit`]). The witness is `None` if audits of this

@@ -4,7 +4,10 @@ use std::{error::Error, num::NonZeroUsize};
 
 use arithmetic::control::{Cancelled, Control, HardwareFault};
 use digits::constants::Witness;
-use job::outcome::Outcome;
+use job::{
+    expressions::{ComparedPlace, Difference},
+    outcome::Outcome,
+};
 use wire::formula::Formula;
 
 use super::{
@@ -21,6 +24,9 @@ pub enum EngineError {
     /// This machine is faulty and must not compute anything else.
     #[error(transparent)]
     Hardware(#[from] HardwareFault),
+    /// The fast pass differs from the reference evaluator, so its outcome must not be signed.
+    #[error(transparent)]
+    Differs(Box<Difference>),
     /// The task cannot be computed. The error is specific to its kind.
     #[error(transparent)]
     Impossible(Box<dyn Error + Send + Sync>),
@@ -43,6 +49,15 @@ pub(crate) trait ComputeKind {
         control: &Control,
     ) -> Result<(Outcome, Option<Witness>), EngineError> {
         Ok((self.compute(formula, control)?, None))
+    }
+
+    /// See [`compare_at`](crate::engine::compare_at).
+    fn compare_at(
+        &self,
+        _place: &ComparedPlace,
+        _control: &Control,
+    ) -> Result<Option<Difference>, Cancelled> {
+        Ok(None)
     }
 
     /// An upper bound on the memory for the computation, including outcome and witness, or 0 if negligible.

@@ -57,7 +57,7 @@ pub(super) fn primality_test(version: Version) -> Option<PrimalityTest> {
     match version {
         Version::First => Some(|work, n| Ok(primality_v1(work, n)?.into())),
         Version::Second | Version::Third => Some(prime::history::primality),
-        Version::Fourth | Version::Fifth | Version::Sixth | Version::Seventh | Version::Eighth => None,
+        _ => None,
     }
 }
 

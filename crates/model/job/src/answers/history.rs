@@ -68,7 +68,8 @@ impl Version {
             Self::Fourth | Self::Fifth => Some(Self::Fourth),
             Self::Sixth => Some(Self::Sixth),
             Self::Seventh => Some(Self::Seventh),
-            Self::Eighth => None,
+            Self::Eighth => Some(Self::Eighth),
+            Self::Ninth => None,
         }
     }
 

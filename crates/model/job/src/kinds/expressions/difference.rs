@@ -1,0 +1,35 @@
+//! Describes a point at which a worker's fast pass and the reference evaluator differ.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::Point;
+
+/// A difference that a worker has found. Every worker that repeats the comparison at `place`, and finds it too,
+/// writes the same bytes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Difference {
+    pub place: ComparedPlace,
+    /// Such as `n = 12`.
+    pub point: String,
+    /// What the fast pass gives there, such as `true`.
+    pub fast: String,
+    /// What the reference gives there.
+    pub reference: String,
+}
+
+/// All that a worker needs, beside the task, to repeat a comparison.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ComparedPlace {
+    pub point: Point,
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { point, fast, reference, .. } = self;
+        write!(f, "at {point} the fast pass gives {fast}, and the reference evaluator gives {reference}")
+    }
+}
+
+impl std::error::Error for Difference {}
