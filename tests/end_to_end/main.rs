@@ -41,6 +41,7 @@ mod lost_files;
 mod machine_screening;
 mod maintenance;
 mod members;
+mod objections;
 mod openapi;
 mod organisation;
 mod outages;

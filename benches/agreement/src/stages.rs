@@ -262,6 +262,7 @@ impl StageHarness {
                         witness,
                         cpu_suffices,
                         task: None,
+                        compare_at: None,
                     };
                     if let Some(slot) = self.by_id.get(&worker) {
                         self.workers[*slot].leases.push(lease);

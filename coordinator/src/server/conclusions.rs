@@ -202,6 +202,7 @@ impl Conclusions {
             accepted: verdicts.accepted.len() as u64,
             failed: turnout.failed(),
             unchecked: unchecked_remark(&turnout.unchecked(&definition.submitted.policy, &members)),
+            voided: turnout.voided().map(|voided| voided.reason(&definition.plan)),
         };
         Ok(CachedConclusion {
             conclusion: reading.conclude(&vote),

@@ -131,6 +131,7 @@ pub fn coordinator_messages() -> Vec<CoordinatorMessage> {
     let lease = |task| Lease {
         question: false,
         cpu_suffices: false,
+        compare_at: None,
         replica,
         engine: Engine::Gpu,
         formula: Formula::Chudnovsky,

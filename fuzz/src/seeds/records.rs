@@ -7,6 +7,7 @@ use job::{
     claims::{
         CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FileComparison, PackedDecimals, SearchStage,
     },
+    comparison::{Difference, Finding},
     digits::{Constant, Digits},
     expressions::{
         Answer, AnswerNote, BlockEnd, Checksum, Coverage, RangeAnswer, Refusal, RefusalKind, ScannedBlock,
@@ -22,6 +23,7 @@ use job::{
 use record::{
     agreed::Agreed,
     ledger::{Decided, Dropped, Enrolment, Entry, KeyChanged, LEDGER_VERSION, Record, Submitted},
+    objection::{Objection, Voided},
     standing::{QuarantineReason, Quarantined},
     units::{
         RecordedScreening, UnitDissented, UnitQuarantineReason, UnitQuarantined, UnitsScreened, UnitsVoted,
@@ -373,6 +375,22 @@ fn retired() -> Vec<Record> {
     records
 }
 
+/// The records about an objection, which has the first ballot of `earlier`.
+fn about_objections(earlier: &[Record]) -> Vec<Record> {
+    let Some(signed) = earlier.iter().flat_map(Record::ballots).next() else { return Vec::new() };
+    let Ballot { worker, replica: ReplicaId { job, index, .. }, .. } = signed.ballot;
+    let difference = Difference { point: "n = 12".to_owned(), ..Difference::default() };
+    let voided =
+        Voided { job, index, tasks: 6, difference: difference.to_string(), confirmed_by: vec![worker] };
+    let counted = CountedBallot { ballot: signed.clone().into(), compute_us: 1 };
+    let objection = Objection { counted, finding: Finding::new(Some(difference)).to_bytes(), quorum: 2 };
+    vec![
+        Record::Objected(Box::new(objection)),
+        Record::Refuted { job, worker },
+        Record::Voided(Box::new(voided)),
+    ]
+}
+
 /// The entries of a complete ledger that includes the job from [`recorded_job`].
 #[must_use]
 pub fn entries() -> Vec<Entry> {
@@ -404,6 +422,7 @@ pub fn entries() -> Vec<Entry> {
     let stage = Stage::Search(SearchStage::Conversion { decimals: 5_000, search_from: Some(2_500) });
     records.push(Record::Extended { job: JobId([1; 16]), stage, tasks: 6 });
     records.push(Record::Dropped(Dropped { job: JobId([1; 16]), index: 2, end: 6 }));
+    records.extend(about_objections(&records));
     records.extend(retired());
     records.extend(about_units(worker));
     records.extend(

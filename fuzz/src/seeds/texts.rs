@@ -154,6 +154,7 @@ pub fn report() -> JobReport {
         job: "pi-digits".to_owned(),
         job_id: "01".repeat(16),
         status: JobState::Reconciled,
+        voided: None,
         worth: "one worker".to_owned(),
         policy: Policy::default(),
         tasks: 1,

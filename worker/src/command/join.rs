@@ -247,7 +247,7 @@ fn is_about_a_card(drill: MachineFault) -> bool {
     match drill {
         MachineFault::GpuBitFlip | MachineFault::GpuLost => true,
         MachineFault::Planted(fault) => matches!(fault.unit, Unit::Gpu(_)),
-        MachineFault::Memory => false,
+        MachineFault::Memory | MachineFault::Slip => false,
     }
 }
 

@@ -9,6 +9,7 @@
 
 mod audit;
 mod cards;
+mod comparison;
 mod heavy_queue;
 mod light_queue;
 mod pools;
@@ -32,6 +33,7 @@ use compute::{
     programs::attach_runner,
 };
 use job::{
+    comparison::Difference,
     drill::{DrillBehaviour, MachineFault},
     outcome::Outcome,
     pieces::PieceSource,
@@ -158,6 +160,8 @@ pub enum NotComputed {
     TooLarge(TooLarge),
     /// A self-check detected a hardware fault.
     Hardware(HardwareFault),
+    /// The fast pass differs from the reference evaluator. The service gets this only if the worker cannot object.
+    Differs(Box<Difference>),
 }
 
 /// The parameters of a leased replica, without its task.
@@ -201,15 +205,19 @@ async fn obtain_task(
     read_fetched_task(&fetched.map_err(not_arrived)?)
 }
 
-/// Returns the `Control` for a computation, with an injected memory fault if the drill requires one.
+/// Returns the `Control` for a computation, with the fault that the drill plants in it.
 pub(crate) fn control_of(behaviour: &DrillBehaviour) -> Control {
     let drill =
         FaultDrill { site: Site::Merge, result_index: 0, bit: 7, repeats: true, checks_enabled: true };
-    if behaviour.fault == Some(MachineFault::Memory) {
+    let control = if behaviour.fault == Some(MachineFault::Memory) {
         Control::with_drill(drill)
     } else {
         Control::default()
+    };
+    if behaviour.fault == Some(MachineFault::Slip) {
+        control.plant_slip();
     }
+    control
 }
 
 fn has_checkpoints(task: &Task) -> bool {
@@ -355,8 +363,14 @@ impl Executor {
         let is_delayed = !self.behaviour.delay.is_zero();
         for (lease, control) in leases {
             let gpu_need = self.placer.options.need_of(&lease, introduced);
-            let Lease { replica, formula, task, audit, witness, quorum, question, .. } = lease;
+            let Lease { replica, formula, task, audit, witness, quorum, question, compare_at, .. } = lease;
             let work = ReplicaWork { replica, formula, witness, quorum, gpu_need, control };
+            if let Some(place) = compare_at {
+                let executor = self.clone();
+                let connection = connection.clone();
+                self.spawn_work(work, |work| executor.compare(work, place, task, connection));
+                continue;
+            }
             if let Some(order) = audit {
                 let executor = self.clone();
                 let connection = connection.clone();
@@ -618,7 +632,12 @@ impl Executor {
             has_checkpoints(task).then(|| self.checkpoints.attach(control, &replica.task, formula));
         let start = Instant::now();
         let check = if programs.is_some() { StayCheck::Pointless } else { check };
-        let mut traced = self.compute_on_cpu(task, work, check)?;
+        let mut traced = match self.compute_on_cpu(task, work, check) {
+            Err(NotComputed::Differs(difference)) => {
+                return comparison::objection(task, formula, difference, start.elapsed());
+            }
+            traced => traced?,
+        };
         // Any core may have written the checkpoints.
         traced
             .origin
@@ -724,7 +743,7 @@ impl Executor {
         let (outcome, witness) = computed.map_err(|error| match error {
             EngineError::Cancelled(_) => NotComputed::Cancelled,
             EngineError::Hardware(fault) => NotComputed::Hardware(fault),
-            EngineError::Differs(difference) => NotComputed::Failed(difference.to_string()),
+            EngineError::Differs(difference) => NotComputed::Differs(difference),
             EngineError::Impossible(reason) => NotComputed::Failed(reason.to_string()),
         })?;
         Ok(TracedOutcome { outcome, witness, origin: OutcomeOrigin::cpu(unit) })

@@ -289,7 +289,7 @@ fn planted_in_cores(drill: MachineFault, cores: &[u16]) -> Option<PlantedFault> 
             trigger: PlantedTrigger::Always,
             one_task_in: None,
         }),
-        MachineFault::GpuBitFlip | MachineFault::GpuLost => None,
+        MachineFault::GpuBitFlip | MachineFault::GpuLost | MachineFault::Slip => None,
     }
 }
 

@@ -111,6 +111,7 @@ mod tests {
         Lease {
             question: false,
             cpu_suffices: false,
+            compare_at: None,
             replica,
             engine,
             formula: Formula::Direct,

@@ -223,7 +223,7 @@ struct RunningReplica {
     control: Control,
     /// Whether a witness is stored for audits.
     witness: bool,
-    /// `None` for an audit.
+    /// `None` for an audit or a comparison.
     key: Option<ComputationKey>,
     /// The replica for which the computation started.
     started_as: ReplicaId,
@@ -442,7 +442,8 @@ impl Service {
                 continue;
             }
             self.quorums.record(replica, lease.quorum);
-            let key = lease.audit.is_none().then(|| ballot_cache::key_of_lease(&lease));
+            let is_computation = lease.audit.is_none() && lease.compare_at.is_none();
+            let key = is_computation.then(|| ballot_cache::key_of_lease(&lease));
             if key.is_some() {
                 if ballot_cache::keys_that_serve(&lease).any(|key| self.reassign(&lease, &key)) {
                     continue;
@@ -570,6 +571,14 @@ impl Service {
                 }
                 (Ok(_), None) | (Err(NotComputed::Cancelled), _) => {}
                 (Err(NotComputed::Failed(reason)), _) => self.fail(replica, RefusalCode::Other, reason).await,
+                (Err(NotComputed::Differs(difference)), _) => {
+                    self.fail(
+                        replica,
+                        RefusalCode::Other,
+                        format!("this may be a defect of Quorate: {difference}"),
+                    )
+                    .await;
+                }
                 (Err(NotComputed::TooLarge(error)), _) => {
                     self.too_large = self.too_large.into_iter().chain([error.needed_bytes]).min();
                     self.fail(replica, RefusalCode::InsufficientMemory, memory::explain(&error)).await;

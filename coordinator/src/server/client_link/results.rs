@@ -6,7 +6,11 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use ledger::certificate::{CertificateError, Draft, Extent, Signers, Verdicts};
-use record::{ledger::Submitted, report::ReportContext, state::Members};
+use record::{
+    ledger::Submitted,
+    report::ReportContext,
+    state::{JobFacts, Members},
+};
 use tokio::{
     runtime::Handle,
     sync::watch,
@@ -313,6 +317,14 @@ pub(super) async fn send_certificate(
     extent: Extent,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
+    // The verdicts so far would look like an answer.
+    let is_held = |facts: &JobFacts| facts.is_contested() && facts.end.is_none();
+    let is_held = move |shared: &ServerContext| {
+        Ok(shared.ledger.with_applied(|applied| applied.state.job(job).is_some_and(is_held))?)
+    };
+    if blocking(shared, is_held).await? {
+        return Err(RequestRefusal::NoResultYet(job).into());
+    }
     restore_files(job, shared).await?;
     let (file, length_bytes) = blocking(shared, move |shared| {
         let outcome = |digest: &_| shared.outcomes.get(job, digest);

@@ -19,6 +19,7 @@ mod job_work;
 mod jobs;
 mod members;
 mod notes;
+mod objections;
 mod open_votes;
 mod orders;
 mod participation;
@@ -40,6 +41,7 @@ mod worker_log;
 use std::{sync::Arc, time::Duration};
 
 use driver::{Driver, DriverStep, Order};
+use job::comparison::Finding;
 use ledger::LedgerError;
 use record::{
     ledger::{Enrolment, NoteTopic, Record},
@@ -327,6 +329,9 @@ impl Core {
     /// coordinator hold at most one short outcome per leased replica.
     fn on_ballot(&mut self, worker: NodeId, received: BundleItem<AuthenticBallot>) {
         let BundleItem { ballot, outcome, compute_us, unit } = received;
+        if let Some(finding) = outcome.as_deref().and_then(Finding::from_bytes) {
+            return self.on_finding(ballot, finding, compute_us);
+        }
         let replica = ballot.ballot().replica;
         let digest = ballot.ballot().digest;
         let input =
@@ -388,10 +393,12 @@ impl Core {
                     cpu_suffices,
                     question,
                     task: None,
+                    compare_at: None,
                 };
                 self.trace_lease(worker, &lease);
                 self.lease(worker, lease);
             }
+            Output::Compare { worker, replica, place } => self.lease_comparison(worker, replica, place),
             Output::Cancel { worker, replica } => {
                 self.timeline.interrupt(worker, replica, ReplicaState::Cancelled, self.clock.now_ms());
                 self.driver.order(worker, Order::Cancel(replica));
@@ -437,7 +444,10 @@ impl Core {
 
     fn announce(&mut self, job: JobId, index: u64, verdict: &Verdict) {
         debug!(%job, index, ?verdict, "decided");
-        self.stores.long_tasks.release(job, index);
+        // Workers may be fetching the task for a comparison. The end of the job releases it then.
+        if !self.is_contested(job) {
+            self.stores.long_tasks.release(job, index);
+        }
         self.drop_witnesses(job, index);
         self.note_search_verdict(job, index);
     }

@@ -79,7 +79,7 @@ fn frames(orders: Orders<Lease>) -> Vec<CoordinatorMessage> {
 fn leases_per_frame(leases: &[Lease]) -> usize {
     let mut bytes = 0;
     let fits = |lease: &&Lease| {
-        bytes += lease.task.as_ref().map_or(0, Vec::len);
+        bytes += lease.task.iter().chain(&lease.compare_at).map(Vec::len).sum::<usize>();
         bytes <= FRAME_BATCH_BYTES_MAX
     };
     leases.iter().take(FRAME_ITEMS_MAX).take_while(fits).count().max(1)

@@ -86,7 +86,8 @@ impl Core {
         if let Some(tasks) = facts.task_count().or_else(|| self.retention.abandoned_task_count(id)) {
             return Some(facts.progress(tasks));
         }
-        let mut progress = JobProgress { search: self.search_progress(id), ..machine.progress(id)? };
+        let search = self.search_progress(id).filter(|_| !facts.is_contested());
+        let mut progress = JobProgress { search, ..machine.progress(id)? };
         if progress.waiting.is_none()
             && let Some(Busy { job, workers, left_ms }) = machine.busy_with(id, self.clock.now_ms())
             && let Some(busy) = self.state().job(job)

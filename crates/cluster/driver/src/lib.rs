@@ -109,6 +109,7 @@ impl<D: Decider, Action, Lease, Extra: Default> Driver<D, Action, Lease, Extra> 
             let urgency = match output {
                 Output::Record(_)
                 | Output::Lease { .. }
+                | Output::Compare { .. }
                 | Output::Cancel { .. }
                 | Output::Screening { .. }
                 | Output::Fetch { .. }

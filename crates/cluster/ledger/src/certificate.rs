@@ -73,6 +73,7 @@ pub enum CertificateError {
 /// A summary of a job's verdicts, needed to write its result.
 #[derive(Debug, Default)]
 pub struct Verdicts {
+    /// Empty for a void job, so that neither its result nor its certificate has an outcome.
     pub accepted: BTreeMap<u64, Digest>,
     /// The first `UNDECIDED_MAX` disputes that ended undecided.
     pub undecided: Vec<Decided>,
@@ -84,6 +85,10 @@ impl Verdicts {
 
     pub fn add(&mut self, record: &Record) {
         self.voters.extend(record.ballots().into_iter().map(|signed| signed.ballot.worker));
+        if matches!(record, Record::Voided(_)) {
+            self.accepted.clear();
+            self.undecided.clear();
+        }
         let Record::Decided(decided) = record else { return };
         if let Verdict::Accepted(digest) = decided.verdict {
             self.accepted.insert(decided.index, digest);

@@ -5,17 +5,25 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
+use job::comparison::Finding;
 use record::{
     agreed::Agreed,
     key_change::KeyChangeSummary,
     ledger::{Decided, Dropped, Enrolment, KeyChanged, NoteTopic, Record},
+    objection::{Objection, Voided},
     participation::{Departure, Joined, Left, Participation},
     report::AnswerExcerpts,
     standing::Quarantined,
     units::{UnitDissented, UnitQuarantined, UnitsScreened, UnitsVoted},
     verdict::Verdict,
 };
-use wire::{ballot::CountedBallot, participant::Application, shards::Shard, unit::UnitVerdict};
+use wire::{
+    ballot::{Ballot, CountedBallot},
+    identity::NodeId,
+    participant::Application,
+    shards::Shard,
+    unit::UnitVerdict,
+};
 
 /// The end of the year 9999. RFC 3339 cannot represent later times.
 const TIME_MS_MAX: u64 = 253_402_300_799_999;
@@ -67,6 +75,11 @@ pub fn describe(record: &Record) -> String {
             format!("dropped     job {job}: task {index} has decided the search that ends before task {end}")
         }
         Record::Over { job, state } => format!("over        job {job}: {state}"),
+        Record::Objected(objection) => describe_objection(objection),
+        Record::Refuted { job, worker } => {
+            format!("refuted     job {job}: the objection of worker {}", worker.short())
+        }
+        Record::Voided(voided) => describe_voided(voided),
         Record::Revoked { node } => format!("revoked     key {node}"),
         Record::ClientEnrolled { client, operator } => {
             format!("enrolled    client {} of {operator}", client.short())
@@ -117,6 +130,24 @@ pub fn describe(record: &Record) -> String {
         Record::Participation(participation) => describe_participation(participation),
     };
     line.chars().map(|character| if character.is_control() { ' ' } else { character }).collect()
+}
+
+fn describe_objection(objection: &Objection) -> String {
+    let Ballot { replica, worker, .. } = &objection.counted.ballot.ballot;
+    let finding = Finding::from_bytes(&objection.finding);
+    let difference = finding.as_ref().and_then(Finding::difference);
+    let difference = difference.map(|difference| format!(": {difference}")).unwrap_or_default();
+    format!("objected    job {} task {}: worker {}{difference}", replica.job, replica.index, worker.short())
+}
+
+fn describe_voided(Voided { job, index, difference, confirmed_by, .. }: &Voided) -> String {
+    let workers: Vec<String> = confirmed_by.iter().map(NodeId::short).collect();
+    let ending = if workers.is_empty() {
+        "unsettled".to_owned()
+    } else {
+        format!("confirmed by {}", workers.join(", "))
+    };
+    format!("voided      job {job} task {index}: {difference}; {ending}")
 }
 
 fn describe_key_change(KeyChanged { change, peers }: &KeyChanged) -> String {

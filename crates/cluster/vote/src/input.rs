@@ -7,6 +7,7 @@ use job::{
     Priority, Stage,
     answers::Version,
     capability::Need,
+    comparison::Finding,
     policy::{Policy, TaskMethods},
     screening::ScreeningPeriod,
     task::{AuditMethod, Task, Weight},
@@ -214,6 +215,14 @@ pub enum Input {
         /// The unit that computed the outcome, as the worker claims.
         unit: Option<Unit>,
     },
+    /// A worker has signed the result of a comparison with the reference evaluator. That answers an
+    /// [`Output::Compare`], or else objects to the task of a lease.
+    FindingCast {
+        /// Authenticated as coming from the worker that it names, and on the digest of `finding`.
+        ballot: AuthenticBallot,
+        finding: Finding,
+        compute_us: u64,
+    },
     ReplicaFailed {
         worker: NodeId,
         replica: ReplicaId,
@@ -308,8 +317,8 @@ impl Input {
 /// A command for the driver.
 ///
 /// Outputs are ordered. The driver must hold back everything after an [`Output::Record`] until that record is
-/// durable. Only [`Output::Lease`], [`Output::Cancel`], [`Output::Screening`], [`Output::Fetch`] and
-/// [`Output::FetchEvidence`] may overtake a record, because they reveal no decision.
+/// durable. Only [`Output::Lease`], [`Output::Compare`], [`Output::Cancel`], [`Output::Screening`],
+/// [`Output::Fetch`] and [`Output::FetchEvidence`] may overtake a record, because they reveal no decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
     /// Make this entry durable before executing later outputs.
@@ -331,12 +340,15 @@ pub enum Output {
         /// Whether the lease is for a GPU although the policy does not need one.
         cpu_suffices: bool,
     },
+    /// Have a worker compare a task with the reference evaluator at this encoded place, then report
+    /// [`Input::FindingCast`] or [`Input::ReplicaFailed`].
+    Compare { worker: NodeId, replica: ReplicaId, place: Vec<u8> },
     /// Tell a worker to stop computing a replica.
     Cancel { worker: NodeId, replica: ReplicaId },
     /// Steer the screening that a worker runs under this lease.
     Screening { worker: NodeId, replica: ReplicaId, order: ScreeningOrder },
     /// Tell a worker that its ballot is recorded and need not be resent. Emitted only after the tally has
-    /// ended.
+    /// ended, or for a finding.
     Counted { worker: NodeId, replica: ReplicaId },
     /// Announce the verdict on a task.
     Announce { job: JobId, index: u64, verdict: Verdict },
@@ -388,6 +400,8 @@ pub enum Rejected {
     /// The ballot's operator, engine or formula does not match the worker or its lease.
     #[error("the ballot of worker {} claims {claim}, which does not match the worker or its lease", worker.short())]
     Domain { worker: NodeId, claim: String },
+    #[error("worker {} objects without a difference, or to a job whose version of answers has no objections", .0.short())]
+    InvalidObjection(NodeId),
     #[error("job {0} has no tasks")]
     EmptyJob(JobId),
     #[error("job {0} does not wait for a stage")]

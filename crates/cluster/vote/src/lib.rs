@@ -18,6 +18,7 @@ mod dispatch;
 #[cfg(test)]
 mod fixtures;
 pub mod input;
+mod inquiry;
 mod jobs;
 pub mod liveness;
 pub mod machine;

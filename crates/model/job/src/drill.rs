@@ -40,7 +40,7 @@ pub enum Lies {
     WithFormula(Formula),
 }
 
-/// A simulated hardware fault, visible to other nodes only through its effects.
+/// A simulated fault of the hardware or the program, visible to other nodes only through its effects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MachineFault {
     /// One bit of the GPU kernels' output is flipped. CPU results are correct.
@@ -52,6 +52,8 @@ pub enum MachineFault {
     Memory,
     /// One core or card is faulty.
     Planted(PlantedFault),
+    /// The rewrite of running sums adds two terms too many. Only the reference evaluator shows it.
+    Slip,
 }
 
 impl DrillBehaviour {
@@ -105,7 +107,7 @@ pub struct Drill {
     parse: fn(&str) -> Option<DrillBehaviour>,
 }
 
-pub const DRILLS: [Drill; 12] = [
+pub const DRILLS: [Drill; 13] = [
     Drill {
         form: "wrong-always",
         description: "lies alone",
@@ -183,6 +185,12 @@ pub const DRILLS: [Drill; 12] = [
         description: "has broken memory",
         example: "broken-memory",
         parse: |none| none.is_empty().then_some(DrillBehaviour::broken(MachineFault::Memory)),
+    },
+    Drill {
+        form: "wrong-rewrite",
+        description: "has a slip in a rewrite",
+        example: "wrong-rewrite",
+        parse: |none| none.is_empty().then_some(DrillBehaviour::broken(MachineFault::Slip)),
     },
     Drill {
         form: "faulty-unit=UNIT,OPTIONS (faulty-unit=core1,lane=3,once-in=1000000)",

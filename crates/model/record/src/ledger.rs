@@ -33,6 +33,7 @@ use wire::{
 
 use crate::{
     agreed::Agreed,
+    objection::{Objection, Voided},
     participation::Participation,
     rule::AcceptanceRule,
     standing::Quarantined,
@@ -161,6 +162,15 @@ pub enum Record {
     Dropped(Dropped),
     /// A prefix was sharded or freed, or a participant has joined, left or signed writes.
     Participation(Box<Participation>),
+    /// A worker has found that its fast pass and the reference evaluator differ.
+    Objected(Box<Objection>),
+    /// A quorum of other workers has found no difference at the place of this worker's objection.
+    Refuted {
+        job: JobId,
+        worker: NodeId,
+    },
+    /// An objection has left a job without an answer.
+    Voided(Box<Voided>),
 }
 
 impl From<Participation> for Record {
@@ -384,6 +394,7 @@ impl Record {
                 counted.chain(decided.equivocations.iter().flatten()).collect()
             }
             Self::Late(counted) => vec![&counted.ballot],
+            Self::Objected(objection) => vec![&objection.counted.ballot],
             Self::Tested(tested) => vec![&tested.counted.ballot],
             Self::SealBroken(broken) => vec![&broken.ballot],
             _ => Vec::new(),
@@ -404,6 +415,7 @@ impl Record {
             Self::Late(counted) => Some(counted.ballot.ballot.replica.job),
             Self::Tested(tested) => Some(tested.counted.ballot.ballot.replica.job),
             Self::Quarantined(quarantined) => quarantined.job,
+            Self::Voided(voided) => Some(voided.job),
             Self::Located(fault) => Some(fault.job),
             Self::SealBroken(broken) => Some(broken.ballot.ballot.replica.job),
             Self::Founded { .. }
@@ -421,6 +433,8 @@ impl Record {
             | Self::UnitReadmitted { .. }
             | Self::KeyChanged(_)
             | Self::Participation(_)
+            | Self::Objected(_)
+            | Self::Refuted { .. }
             | Self::Agreed(_) => None,
         }
     }

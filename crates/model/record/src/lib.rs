@@ -9,6 +9,7 @@ pub mod audit;
 pub mod certificate;
 pub mod key_change;
 pub mod ledger;
+pub mod objection;
 pub mod participation;
 pub mod report;
 pub mod rule;

@@ -26,6 +26,9 @@ pub struct JobReport {
     /// The job id, in hexadecimal.
     pub job_id: String,
     pub status: JobState,
+    /// Why no verdict counts, if a worker has found a difference from the reference evaluator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub voided: Option<String>,
     /// Describes how trustworthy the verdicts are: which workers could be wrong together.
     pub worth: String,
     pub policy: Policy,
@@ -71,6 +74,7 @@ impl JobReport {
             accepted: self.accepted,
             failed: self.failed,
             unchecked: unchecked_remark(&self.unchecked_workers),
+            voided: self.voided.clone(),
         }
     }
 

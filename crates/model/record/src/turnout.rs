@@ -12,7 +12,7 @@ use wire::{
     thousands::{counted, with_commas},
 };
 
-use crate::{ledger::Record, state::Members, task_endings::TaskEndings, verdict::Verdict};
+use crate::{ledger::Record, objection::Voided, state::Members, task_endings::TaskEndings, verdict::Verdict};
 
 /// A remark names at most this many workers.
 const NAMED_MAX: usize = 8;
@@ -24,6 +24,7 @@ pub struct Turnout {
     endings: TaskEndings,
     ballots: BTreeMap<NodeId, u64>,
     is_question: bool,
+    voided: Option<Voided>,
 }
 
 /// A worker whose answers to some tasks were not compared.
@@ -45,6 +46,10 @@ impl Turnout {
         let ballots = match record {
             Record::Submitted(submitted) => {
                 self.is_question = submitted.is_question;
+                return;
+            }
+            Record::Voided(voided) => {
+                self.voided = Some(Voided::clone(voided));
                 return;
             }
             Record::Decided(decided) if matches!(decided.verdict, Verdict::Failed(_)) => return,
@@ -71,16 +76,23 @@ impl Turnout {
         &self.endings
     }
 
+    /// Returns `None` unless an objection has left the job without an answer.
+    #[must_use]
+    pub fn voided(&self) -> Option<&Voided> {
+        self.voided.as_ref()
+    }
+
     /// Lists the unchecked workers of a finished job, those with the fewest ballots first.
     ///
     /// With `electorate = "all"`, a listed worker is unchecked if it missed any task.
     /// With a sample as large as the cluster, a listed worker is unchecked if it missed every task.
-    /// Smaller samples, audited jobs and questions expect no particular worker, so the list is empty.
+    /// Smaller samples, audited jobs, questions and void jobs expect no particular worker, so the list is empty.
     #[must_use]
     pub fn unchecked(&self, policy: &Policy, members: &Members) -> Vec<UncheckedWorker> {
         let is_listed = |worker| !members.unlisted.contains(worker) && !members.revoked.contains(worker);
         let listed: Vec<_> = members.workers.iter().filter(|(worker, _)| is_listed(*worker)).collect();
         let expected = match policy.electorate {
+            _ if self.voided.is_some() => 0,
             _ if self.is_question || policy.auditing.mode == Mode::Audited => 0,
             Electorate::All => self.decided,
             Electorate::Sample if listed.len() <= policy.replicas as usize => self.decided.min(1),

@@ -42,6 +42,10 @@ pub const NAME_BYTES_MAX: usize = 64;
 pub const TEXT_BYTES_MAX: usize = 1024;
 /// The maximum size of an outcome that is sent in the same frame as its ballot.
 pub const INLINE_OUTCOME_BYTES_MAX: usize = 4 * 1024;
+/// The maximum size of what a worker has found by a comparison with the reference evaluator. It travels like an outcome.
+pub const FINDING_BYTES_MAX: usize = INLINE_OUTCOME_BYTES_MAX;
+/// The maximum length of the point and of each value in such a finding. All three then fit in a conclusion.
+pub const FINDING_VALUE_CHARS_MAX: usize = 81;
 /// The maximum size of an outcome that a worker holds in memory and a coordinator stores as a database row. A
 /// larger outcome gets its own file.
 pub const ROW_OUTCOME_BYTES_MAX: usize = 256 * 1024;

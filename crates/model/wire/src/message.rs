@@ -263,6 +263,10 @@ pub struct Lease {
     /// a shader compiler.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub cpu_suffices: bool,
+    /// Set if the worker must repeat a comparison with the reference evaluator instead of computing the task. It is the
+    /// encoded place, and `formula` is then [`Formula::Audit`]. Sent only for tasks of version 9 of answers or later.
+    #[serde(default, with = "serde_bytes", skip_serializing_if = "Option::is_none")]
+    pub compare_at: Option<Vec<u8>>,
 }
 
 /// The outcome that an auditor must test. The auditor fetches the outcome and any witness from the

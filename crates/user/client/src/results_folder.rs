@@ -377,7 +377,7 @@ fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<ValueLine>> {
 
 /// Replaces the report, ballots and certificate of early results with the final ones, without fetching the
 /// outcomes again. Returns `None` if the directory now holds another job's results, or if the accepted
-/// outcomes have changed.
+/// outcomes have changed. If the job has become void, also removes the directory.
 ///
 /// # Errors
 /// As [`collect`]. The directory is then unchanged.
@@ -394,6 +394,10 @@ pub async fn finalise(
     };
     let partial = make_partial(folder).map_err(failed)?;
     let pending = receive_report(&mut stream, partial.path()).await?;
+    if pending.report.voided.is_some() {
+        // An objection came after the value was written. That value must not stay behind as an earlier result.
+        return fs::remove_dir_all(folder).map(|()| None).map_err(failed);
+    }
     let conclusion = conclude(&written.reading, &written.value, &pending.report.vote_ending());
     let report = pending.write(&conclusion, create(partial.path(), REPORT_FILE)?).map_err(failed)?;
     let stage_reports = std::mem::take(&mut stream.stage_reports);

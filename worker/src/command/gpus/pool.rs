@@ -231,7 +231,7 @@ impl Gpus for GpuPool {
         let options = match self.options.drill {
             Some(MachineFault::GpuBitFlip) => options.with_bit_flip(card),
             Some(MachineFault::Planted(fault)) => CardScreeningOptions { planted: Some(fault), ..options },
-            Some(MachineFault::GpuLost | MachineFault::Memory) | None => options,
+            Some(MachineFault::GpuLost | MachineFault::Memory | MachineFault::Slip) | None => options,
         };
         single_use::open_tester(&slot.adapter, self.options.driving, options)
     }

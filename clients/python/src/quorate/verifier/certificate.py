@@ -160,6 +160,10 @@ class Job:
                 self._extend(*said)
             case "Dropped":
                 self._drop(*said)
+            case "Voided":
+                _, index, _, difference, confirmed_by = said
+                finding = "a defect of Quorate" if confirmed_by else "an unsettled difference"
+                demand(False, f"the job has no answer, because of {finding} in task {index}: {difference!r}")
             case "Over":
                 self._end(*said)
             case _:

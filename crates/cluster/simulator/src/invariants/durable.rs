@@ -49,6 +49,9 @@ pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<()
             | Record::Corrected { .. }
             | Record::Extended { .. }
             | Record::Dropped(_)
+            | Record::Objected(_)
+            | Record::Refuted { .. }
+            | Record::Voided(_)
             | Record::Revoked { .. }
             | Record::KeyChanged(_)
             | Record::ClientEnrolled { .. }

@@ -333,7 +333,8 @@ impl<D: SimDecider> World<D> {
                 self.report_search(job)?;
                 self.handle_input(Input::PlanCompleted { job })?;
             }
-            Output::Screening { .. } => {}
+            // No simulated worker objects.
+            Output::Compare { .. } | Output::Screening { .. } => {}
             Output::Readmit { .. } => self.counts.readmissions += 1,
             Output::LivenessChanged { worker, liveness } => {
                 self.counts.standbys += u64::from(liveness == Liveness::Standby);

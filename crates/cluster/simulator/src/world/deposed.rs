@@ -105,6 +105,7 @@ impl<D: SimDecider> World<D> {
             Output::Lease { .. }
             | Output::Fetch { .. }
             | Output::FetchEvidence { .. }
+            | Output::Compare { .. }
             | Output::Screening { .. }
             | Output::PlanStage { .. }
             | Output::Quarantine { .. }

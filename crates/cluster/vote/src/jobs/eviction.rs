@@ -2,7 +2,7 @@
 //! ballots.
 //!
 //! A tally is needed while its vote is open, while its accepted outcome is being fetched, and while a
-//! correction is unacknowledged. It also waits until `Tally::closes_at_ms` for workers that have not
+//! correction is unacknowledged or an objection is open. It also waits until `Tally::closes_at_ms` for workers that have not
 //! answered, because their ballots are evidence and may require a correction. The ballot of a cancelled
 //! replica may still be in flight, and is awaited only on the last [`RECENT_TASKS_MAX`] decided tasks. The
 //! machine answers any later ballot with a cancellation.
@@ -64,7 +64,7 @@ impl Jobs {
         let Some(job) = self.known.get_mut(&id) else { return false };
         let is_lost = job.lost.contains(&index);
         let Some(tally) = job.tallies.get_mut(index) else { return false };
-        if !tally.is_done(is_lost) {
+        if !tally.is_done(is_lost) || self.inquiries.holds_task(TaskKey { job: id, index }) {
             return false;
         }
         if !tally.is_answered() && !tally.is_closed {

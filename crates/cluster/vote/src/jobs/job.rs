@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, ops::Range};
 
 use job::{
     Priority,
+    capability::Need,
     policy::{Electorate, Policy},
     screening::ScreeningPeriod,
     task::Weight,
@@ -433,6 +434,24 @@ impl Job {
         self.tasks = None;
         self.next_terms = None;
         self.vacancies.clear();
+    }
+
+    /// Settles all tasks at once, and drops their tallies. None may have a lease.
+    pub(crate) fn void(&mut self) {
+        self.tallies = PagedMap::new();
+        self.settled.insert_all(0..self.task_count);
+        self.decided = self.task_count;
+        self.superfluous = 0;
+        self.correcting = 0;
+        self.unheld.clear();
+        self.lost.clear();
+        self.late.clear();
+    }
+
+    /// What a worker must be capable of for a task that has been opened.
+    pub(crate) fn needs(&self, index: u64) -> Vec<Need> {
+        let tasks = self.tasks.as_ref().filter(|_| index < self.task_count);
+        tasks.map(|tasks| tasks.terms(index).needs).unwrap_or_default()
     }
 
     /// Skips the `count` tasks that earlier leaders decided.

@@ -23,6 +23,7 @@ pub(crate) use leases::{LeaseTimer, task_of};
 
 use crate::{
     input::{TaskKey, Tasks},
+    inquiry::Inquiries,
     tally::{Correction, Tally, TallyState},
 };
 
@@ -53,6 +54,7 @@ pub(crate) struct Jobs {
     lease_ends: BTreeSet<LeaseTimer>,
     timers: BTreeSet<(u64, JobTimer)>,
     eviction: EvictionQueue,
+    pub(crate) inquiries: Inquiries,
 }
 
 impl Jobs {
@@ -69,6 +71,7 @@ impl Jobs {
             lease_ends: BTreeSet::new(),
             timers: BTreeSet::new(),
             eviction: EvictionQueue::default(),
+            inquiries: Inquiries::default(),
         }
     }
 

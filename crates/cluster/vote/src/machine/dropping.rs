@@ -32,7 +32,7 @@ impl Machine {
     }
 
     /// Cancels the replicas of an open task, and forgets its tally.
-    fn drop_vote(&mut self, task: TaskKey) {
+    pub(super) fn drop_vote(&mut self, task: TaskKey) {
         self.cancel_outstanding(task);
         self.schedule.remove_task(&task);
         let Some(job) = self.jobs.get_mut(&task.job) else { return };

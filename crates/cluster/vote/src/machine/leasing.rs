@@ -137,6 +137,9 @@ impl Machine {
         lacks_memory: bool,
         now_ms: u64,
     ) -> Result<(), Rejected> {
+        if self.jobs.inquiries.end_comparison(worker, replica, None) {
+            return Ok(());
+        }
         let tally = self.leased_tally(&worker, &replica)?;
         // The failure of a replica that was already cancelled does not count against the worker.
         if !tally.is_outstanding(replica.number) {
@@ -174,7 +177,9 @@ impl Machine {
         if self.roster.take_inventory(&worker) {
             let leases = self.roster.leases(&worker);
             let mut freed: Vec<ReplicaId> = in_progress.iter().map(|(replica, _)| *replica).collect();
-            freed.retain(|replica| !leases.contains(replica));
+            freed.retain(|replica| {
+                !leases.contains(replica) && !self.jobs.inquiries.is_comparing(worker, *replica)
+            });
             self.resume_leases(worker, &freed, now_ms);
         }
         Ok(())
@@ -210,6 +215,7 @@ impl Machine {
 
     /// Ends all leases of a worker that has left or reconnected. The worker may get the same replicas again.
     pub(super) fn free_leases_of(&mut self, worker: NodeId, now_ms: u64) {
+        self.jobs.inquiries.release(worker);
         for replica in self.roster.leases(&worker) {
             let task = task_of(&replica);
             if let Some(tally) = self.jobs.tally_mut(task) {
@@ -262,6 +268,9 @@ impl Machine {
     }
 
     fn give_up_seats(&mut self, task: TaskKey, now_ms: u64) {
+        if self.jobs.inquiries.holds_task(task) {
+            return self.jobs.remove_vacancy(task);
+        }
         let Some(tally) = self.jobs.tally_mut(task) else { return };
         let is_answered = tally.outstanding().next().is_none();
         if !tally.is_open() {

@@ -10,7 +10,8 @@
 //! work after it, `leasing` executes the schedule's assignments, and `presence` handles workers that join,
 //! leave or are quarantined. `faults` says when an engine is, and `units` keeps the records of cores and cards.
 //! `growing` adds stages to a job, `dropping` ends a search that is decided, and `screening` runs the jobs that test
-//! the workers. `takeover` starts a new leader's machine from the committed state.
+//! the workers. `objecting` settles a difference from the reference evaluator that a worker reports.
+//! `takeover` starts a new leader's machine from the committed state.
 
 mod auditing;
 mod charging;
@@ -18,6 +19,7 @@ mod dropping;
 mod faults;
 mod growing;
 mod leasing;
+mod objecting;
 mod presence;
 mod screening;
 mod settling;
@@ -38,6 +40,7 @@ use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId, limits::WORKERS_MAX,
 
 use crate::{
     input::{Input, Output, OutputQueue, Rejected, TaskKey},
+    inquiry::ReceivedBallot,
     jobs::{self, Job, Jobs},
     liveness::LivenessConfig,
     rng::ScheduleRng,
@@ -50,7 +53,6 @@ use screening::Screenings;
 pub use takeover::{Takeover, TakeoverError};
 pub use units::UNIT_BALLOTS_PERIOD_MS;
 use units::UnwrittenBallots;
-use voting::ReceivedBallot;
 
 /// Settings that apply to all jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,7 +111,7 @@ pub struct Sizes {
 /// failure detector.
 fn sender_of(input: &Input) -> Option<NodeId> {
     match input {
-        Input::BallotCast { ballot, .. } => Some(ballot.ballot().worker),
+        Input::BallotCast { ballot, .. } | Input::FindingCast { ballot, .. } => Some(ballot.ballot().worker),
         Input::ReplicaFailed { worker, .. }
         | Input::Heartbeat { worker, .. }
         | Input::CorrectionAcknowledged { worker, .. } => Some(*worker),
@@ -290,6 +292,12 @@ impl Machine {
             Input::BallotCast { ballot, outcome_held, compute_us, unit } => {
                 self.ballot_cast(ReceivedBallot { ballot, outcome_held, compute_us, unit }, now_ms)?;
             }
+            Input::FindingCast { ballot, finding, compute_us } => {
+                self.finding_cast(
+                    ReceivedBallot { ballot, outcome_held: false, compute_us, unit: None },
+                    &finding,
+                )?;
+            }
             Input::ReplicaFailed { worker, replica, reason, lacks_memory } => {
                 self.replica_failed(worker, replica, reason, lacks_memory, now_ms)?;
             }
@@ -328,7 +336,8 @@ impl Machine {
             return Ok(self.jobs.is_settled(TaskKey { job: *job, index: *index }));
         }
         let Some((worker, replica)) = replica_of(input) else { return Ok(false) };
-        if !self.jobs.is_settled(TaskKey { job: replica.job, index: replica.index }) {
+        let is_settled = self.jobs.is_settled(TaskKey { job: replica.job, index: replica.index });
+        if !is_settled || self.jobs.inquiries.is_comparing(worker, replica) {
             return Ok(false);
         }
         self.check_known(&worker)?;
@@ -346,9 +355,10 @@ impl Machine {
         self.jobs.evict_settled(now_ms, |task| self.schedule.remove_task(&task));
     }
 
-    /// Applies quarantines, grants leases and steers screenings after an input. The work per call is bounded, and the remainder
-    /// runs at the next wake-up.
+    /// Pursues inquiries, applies quarantines, grants leases and steers screenings after an input. The work per call is
+    /// bounded, and the remainder runs at the next wake-up.
     fn follow_up(&mut self, now_ms: u64) {
+        self.pursue_inquiries();
         self.quarantine_faulty(now_ms);
         let is_behind = self.grant_leases(now_ms) || !self.suspects.is_empty();
         self.steer_screenings();
@@ -435,7 +445,13 @@ impl Machine {
     pub fn progress(&self, id: JobId) -> Option<JobProgress> {
         let facts = self.state.job(id)?;
         let job = self.jobs.get(&id)?;
-        let ordinary = || job.progress(facts, waiting_reason(job, &self.roster, self.standings()));
+        let waiting = || {
+            self.jobs
+                .inquiries
+                .waiting_reason(id)
+                .or_else(|| waiting_reason(job, &self.roster, self.standings()))
+        };
+        let ordinary = || job.progress(facts, waiting());
         Some(self.screening_progress(id, job).unwrap_or_else(ordinary))
     }
 

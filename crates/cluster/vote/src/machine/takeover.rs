@@ -165,6 +165,7 @@ impl Machine {
             self.retain_finished(id);
         }
         for id in self.jobs.iter().map(|(id, _)| id).collect::<Vec<_>>() {
+            self.restore_objections(id);
             self.start_screening(id);
             self.end_if_done(id);
         }

@@ -7,46 +7,59 @@ use record::{
     ledger::Record,
     verdict::{AcceptedTask, TaskCertificate, Verdict},
 };
-use wire::{ballot::AuthenticBallot, digest::Digest, ids::JobId, status::JobState, unit::Unit};
+use wire::{
+    ballot::Ballot, digest::Digest, formula::Formula, ids::JobId, message::AuditOrder, status::JobState,
+};
 
 use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
+    inquiry::ReceivedBallot,
     jobs::{Growth, Job, task_of},
+    roster::Worker,
     tally::{CastEffect, Correction, CountResult, Decision, IssuedReplica, Tally, TallyState},
 };
 
 /// An embedded replica of this age that has reported no progress at the verdict is not awaited.
 const WAITED_MS_MIN: u64 = 1000;
 
-/// The fields of [`Input::BallotCast`](crate::Input::BallotCast).
-pub(super) struct ReceivedBallot {
-    pub(super) ballot: AuthenticBallot,
-    pub(super) outcome_held: bool,
-    pub(super) compute_us: u64,
-    pub(super) unit: Option<Unit>,
-}
-
 impl Machine {
     pub(super) fn ballot_cast(&mut self, received: ReceivedBallot, now_ms: u64) -> Result<(), Rejected> {
-        let ReceivedBallot { ballot, outcome_held, compute_us, unit } = received;
-        let body = ballot.ballot();
-        let worker = body.worker;
-        let replica = body.replica;
-        let digest = body.digest;
-        let task = task_of(&replica);
+        let body = received.ballot.ballot();
+        let Ballot { worker, replica, .. } = *body;
         let leased = self.leased_tally(&worker, &replica)?.replica(replica.number);
         let age_ms = leased.map(|issued| issued.age_ms(now_ms));
         let order = leased.and_then(|issued| issued.audit);
-        let leased = leased.map(|issued| issued.formula);
+        let formula = leased.map(|issued| issued.formula);
+        let record = self.check_domain(body, formula, order)?;
+        let leased_ms = now_ms.saturating_sub(age_ms.unwrap_or(0));
+        let engine = body.domain.engine;
+        let unit = received.unit.filter(|unit| record.units.may_have_computed(*unit, engine, leased_ms));
+
+        self.charge(&replica, Usage::Finished { compute_us: received.compute_us }, now_ms);
+        self.end_lease(&replica, &worker);
+        if self.config.reassigns_stragglers {
+            self.jobs.note_age(replica.job, age_ms, now_ms);
+        }
+        self.count_ballot(ReceivedBallot { unit, ..received }, now_ms);
+        self.evaluate(task_of(&replica), now_ms);
+        Ok(())
+    }
+
+    /// Returns the worker of a ballot, after checking the ballot against that worker and against the formula and the
+    /// order of its lease.
+    pub(super) fn check_domain(
+        &self,
+        ballot: &Ballot,
+        formula: Option<Formula>,
+        order: Option<AuditOrder>,
+    ) -> Result<&Worker, Rejected> {
+        let Ballot { worker, ref domain, .. } = *ballot;
         let record = self.roster.get(&worker).ok_or(Rejected::UnknownWorker(worker))?;
-        let domain = &body.domain;
-        let engine = domain.engine;
-        let has_engine = record.has_device(engine, &domain.device);
         if *domain.operator != *record.operator
-            || leased != Some(domain.formula)
-            || !has_engine
-            || !Self::matches_order(body, order)
+            || formula != Some(domain.formula)
+            || !record.has_device(domain.engine, &domain.device)
+            || !Self::matches_order(ballot, order)
         {
             let claim = format!(
                 "operator `{}`, engine {} on `{}`, formula {}",
@@ -54,26 +67,35 @@ impl Machine {
             );
             return Err(Rejected::Domain { worker, claim });
         }
-        let leased_ms = now_ms.saturating_sub(age_ms.unwrap_or(0));
-        let unit = unit.filter(|unit| record.units.may_have_computed(*unit, engine, leased_ms));
-        self.charge(&replica, Usage::Finished { compute_us }, now_ms);
-        self.end_lease(&replica, &worker);
-        let Some(job) = self.jobs.get_mut(&task.job) else { return Ok(()) };
-        let Some(tally) = job.tallies.get_mut(task.index) else { return Ok(()) };
+        Ok(record)
+    }
+
+    /// Enters a valid ballot in its tally. The caller then evaluates the task.
+    pub(super) fn count_ballot(&mut self, received: ReceivedBallot, now_ms: u64) {
+        let Ballot { worker, replica, digest, audit, .. } = *received.ballot.ballot();
+        let task = task_of(&replica);
+        if self.jobs.inquiries.holds_task(task)
+            && self.jobs.tally(task).and_then(Tally::decision).is_some_and(|it| it.accepted != digest)
+            && let Some(inquiry) = self.jobs.inquiries.of_task_mut(task)
+        {
+            inquiry.deferred.entry(worker).or_insert(received);
+            return;
+        }
+        let ReceivedBallot { ballot, outcome_held, compute_us, unit } = received;
+        let Some(job) = self.jobs.get_mut(&task.job) else { return };
+        let Some(tally) = job.tallies.get_mut(task.index) else { return };
         let was_open = tally.is_open();
         let was_disputed = tally.was_disputed();
         let weight = tally.terms().weight;
         let late = (!was_open).then(|| ballot.counted(compute_us));
         let effect = tally.cast(ballot, outcome_held, compute_us);
-        let is_new_answer = effect == CastEffect::Counted && order.is_none();
+        let is_new_answer = effect == CastEffect::Counted && audit.is_none();
         if let Some(unit) = unit.filter(|_| is_new_answer) {
             tally.name_unit(&worker, unit);
         }
         job.open_disputes += u64::from(was_open && tally.was_disputed() && !was_disputed);
         self.roster.note_pace(&worker, weight, compute_us);
-        if self.config.reassigns_stragglers {
-            self.jobs.note_age(task.job, age_ms, now_ms);
-        }
+
         if let Some(late) = late {
             if effect != CastEffect::Repeated {
                 self.append(Record::Late(late));
@@ -85,8 +107,6 @@ impl Machine {
             self.count_for_units(task, Some(worker));
             self.late_ballot(task, worker, digest, outcome_held, now_ms);
         }
-        self.evaluate(task, now_ms);
-        Ok(())
     }
 
     /// Counts a task's ballots, then decides the task, ends it without a winner, or offers its vacant seats.
@@ -95,6 +115,9 @@ impl Machine {
         if !tally.is_open() {
             self.recompute_outcome(task);
             return self.end_if_done(task.job);
+        }
+        if self.jobs.inquiries.holds_task(task) {
+            return self.jobs.remove_vacancy(task);
         }
         match self.count(task) {
             CountResult::Won(digest) => return self.decide(task, digest, now_ms),
@@ -251,11 +274,14 @@ impl Machine {
         self.end_if_done(task.job);
     }
 
-    /// Ends a job once all tasks are decided, no outcome is still to be fetched, no stage follows, and no replica or
-    /// correction is pending.
+    /// Ends a job once all tasks are decided, no outcome is still to be fetched, no stage follows, and no replica,
+    /// correction or objection is pending.
     pub(super) fn end_if_done(&mut self, id: JobId) {
         if self.jobs.get(&id).is_some_and(Job::begins_stage) {
             self.schedule.add(id, &self.jobs);
+        }
+        if self.jobs.inquiries.holds_job(id) {
+            return;
         }
         let Some(job) = self.jobs.get_mut(&id) else { return };
         if job.state.is_over() || !job.all_decided() {
@@ -284,7 +310,7 @@ impl Machine {
         self.end_job(id, state);
     }
 
-    fn end_job(&mut self, id: JobId, state: JobState) {
+    pub(super) fn end_job(&mut self, id: JobId, state: JobState) {
         let Some(job) = self.jobs.get_mut(&id) else { return };
         assert!(state.is_over() && !job.state.is_over(), "a job ends once");
         job.end(state);
@@ -294,6 +320,11 @@ impl Machine {
     }
 
     pub(super) fn abandon(&mut self, id: JobId) -> Result<(), Rejected> {
+        let open = self.jobs.inquiries.of_job(id).next();
+        if let Some((task, difference)) = open.map(|it| (task_of(&it.replica()), it.difference.clone())) {
+            self.void(task, &difference, Vec::new(), JobState::Abandoned);
+            return Ok(());
+        }
         let job = self.jobs.get_mut(&id).ok_or(Rejected::UnknownJob(id))?;
         if job.state.is_over() {
             return Ok(());

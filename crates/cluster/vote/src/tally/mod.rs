@@ -399,6 +399,20 @@ impl Tally {
         }
     }
 
+    /// Returns whether a worker may object under its lease of this replica. It may do so once, in place of a ballot.
+    pub(crate) fn may_object(&self, worker: &NodeId, number: u32) -> bool {
+        let has_answered = |issued: &IssuedReplica| match issued.audit {
+            Some(_) => self.has_audited(issued),
+            None => self.ballots.contains_key(worker),
+        };
+        !self.excluded.contains(worker) && !self.replica(number).is_none_or(has_answered)
+    }
+
+    /// Gives a worker no further lease of this task.
+    pub(crate) fn exclude(&mut self, worker: NodeId) {
+        self.excluded.insert(worker);
+    }
+
     /// Records that a worker has too little memory. This counts neither as a failure nor as an attempt.
     pub(crate) fn decline(&mut self, number: u32, reason: String) {
         self.too_large = Some(reason);

@@ -16,6 +16,10 @@ pub(crate) enum FakeBehaviour {
     GivesBadWitness,
     /// Computes correctly, but never delivers the evidence for an audit.
     WithholdsEvidence,
+    /// Finds a difference from the reference evaluator in every computation, audit and comparison.
+    Objects,
+    /// Finds that difference only when it is told where to compare.
+    Confirms,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

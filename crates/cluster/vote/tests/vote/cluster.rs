@@ -5,9 +5,12 @@ use std::collections::{BTreeMap, VecDeque};
 
 use job::{
     Stage,
+    answers::Version,
     capability::Need,
     claims::SearchStage,
+    comparison::{Difference, Finding},
     digits::{Constant, Digits},
+    outcome::Outcome,
     policy::Policy,
     task::{Task, Weight},
 };
@@ -130,6 +133,11 @@ pub(crate) fn lie(index: u64, liar: u8) -> Digest {
     Digest::of(Domain::Outcome, format!("lie {liar} {index}").as_bytes())
 }
 
+pub(crate) fn difference() -> Difference {
+    let [point, fast, reference] = ["n = 12", "true", "false"].map(str::to_owned);
+    Difference { point, fast, reference, ..Difference::default() }
+}
+
 /// The number of tasks in each stage of a plan that grows.
 pub(crate) const STAGE_TASKS: u64 = 2;
 /// In a plan that grows, this task has a fallback.
@@ -161,6 +169,7 @@ pub(crate) struct VoteCluster {
     pub(crate) cancelled: Vec<ReplicaId>,
     /// Pairs of auditor and prover.
     pub(crate) audits: Vec<(NodeId, NodeId)>,
+    pub(crate) comparisons: Vec<(NodeId, ReplicaId)>,
     /// The entries that a ledger would contain.
     pub(crate) records: Vec<Entry>,
     /// The engines that can compute the tasks.
@@ -206,6 +215,7 @@ impl VoteCluster {
             leases: Vec::new(),
             cancelled: Vec::new(),
             audits: Vec::new(),
+            comparisons: Vec::new(),
             records: Vec::new(),
             engines: &[Engine::Cpu, Engine::Gpu],
             needs: Vec::new(),
@@ -326,7 +336,13 @@ impl VoteCluster {
     pub(crate) fn submit_as(&mut self, job: JobId, policy: Policy, tasks: u64) {
         self.tasks = tasks;
         let tasks = Box::new(self.cluster_tasks());
-        self.handle(Input::synthetic_job(job, policy, tasks)).expect("a new job is accepted");
+        let mut input = Input::synthetic_job(job, policy, tasks);
+        if let Input::JobSubmitted { submitted, .. } = &mut input
+            && Version::allows_objections(&self.needs)
+        {
+            submitted.answers = Version::Ninth;
+        }
+        self.handle(input).expect("a new job is accepted");
     }
 
     /// Returns what a driver reports about the outcomes that are accepted so far.
@@ -392,7 +408,42 @@ impl VoteCluster {
         Ballot { replica, worker: id, digest, domain, audit: Some(audited), trace: None }.sign(key)
     }
 
+    /// Signs the result of a comparison.
+    pub(crate) fn finding(
+        &mut self,
+        id: NodeId,
+        replica: ReplicaId,
+        formula: Formula,
+        difference: Option<Difference>,
+    ) -> Input {
+        let finding = Finding::new(difference);
+        let ballot = self.ballot(id, replica, formula, Outcome::digest_of_bytes(&finding.to_bytes()));
+        Input::FindingCast {
+            ballot: ballot.authenticate().expect("signed by its worker"),
+            finding,
+            compute_us: 10,
+        }
+    }
+
+    fn compare(&mut self, id: NodeId, replica: ReplicaId) {
+        self.comparisons.push((id, replica));
+        let input = match self.worker(id).behaviour {
+            FakeBehaviour::Silent => return,
+            FakeBehaviour::Fails => {
+                Input::ReplicaFailed { worker: id, replica, reason: "broken".to_owned(), lacks_memory: false }
+            }
+            FakeBehaviour::Objects | FakeBehaviour::Confirms => {
+                self.finding(id, replica, Formula::Audit, Some(difference()))
+            }
+            _ => self.finding(id, replica, Formula::Audit, None),
+        };
+        self.queue.push_back(input);
+    }
+
     fn audit(&mut self, id: NodeId, replica: ReplicaId, order: AuditOrder) {
+        if self.worker(id).behaviour == FakeBehaviour::Objects {
+            return self.answer(id, replica, Formula::Audit);
+        }
         let is_right = order.outcome == truth(replica.index)
             && self.worker(order.prover).behaviour != FakeBehaviour::GivesBadWitness;
         let is_silent = self.worker(id).behaviour == FakeBehaviour::Silent;
@@ -447,6 +498,7 @@ impl VoteCluster {
                         None => self.answer(worker, replica, formula),
                     }
                 }
+                Output::Compare { worker, replica, .. } => self.compare(worker, replica),
                 Output::FetchEvidence { job, index, order, .. } => {
                     let AuditOrder { prover, outcome, .. } = order;
                     let worker = self.worker(prover);
@@ -553,8 +605,14 @@ impl VoteCluster {
                 });
                 vec![]
             }
+            FakeBehaviour::Objects => {
+                let objection = self.finding(id, replica, formula, Some(difference()));
+                self.queue.push_back(objection);
+                vec![]
+            }
             FakeBehaviour::Honest
             | FakeBehaviour::TooSmallFor(_)
+            | FakeBehaviour::Confirms
             | FakeBehaviour::GivesBadWitness
             | FakeBehaviour::WithholdsEvidence
             | FakeBehaviour::WrongByFirstFormula => vec![truth(index)],

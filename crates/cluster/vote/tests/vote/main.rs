@@ -13,6 +13,7 @@ mod growth;
 mod inputs;
 mod leases;
 mod liveness;
+mod objections;
 mod pace;
 mod properties;
 mod randomness;

@@ -2,7 +2,8 @@
 
 use expression::Dialect;
 
-use super::Version;
+use super::{CAPABILITY, Version};
+use crate::capability::Need;
 
 impl Version {
     /// Returns whether this is the first version, which the canonical encoding omits.
@@ -40,6 +41,13 @@ impl Version {
     #[must_use]
     pub fn has_analysis(self) -> bool {
         self >= Self::Eighth
+    }
+
+    /// Returns whether a worker may object to a task with these needs. The ledger of a job of versions 1 to 8 has no
+    /// objections, because coordinators that cannot read them may follow it.
+    #[must_use]
+    pub fn allows_objections(needs: &[Need]) -> bool {
+        needs.iter().any(|need| *need.capability == CAPABILITY && need.version >= Self::Ninth.number())
     }
 
     /// Returns the grammar in which the texts of this version are parsed.

@@ -6,6 +6,7 @@
 
 mod attachment;
 pub mod claims;
+pub mod comparison;
 pub mod digits;
 mod excerpts;
 pub mod expressions;

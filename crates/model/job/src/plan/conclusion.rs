@@ -20,6 +20,8 @@ pub struct VoteEnding {
     pub failed: u64,
     /// A sentence on the workers whose answers were not compared.
     pub unchecked: Option<String>,
+    /// A sentence on why the job's verdicts are void, if they are.
+    pub voided: Option<String>,
 }
 
 /// What the outcomes of a job say, before the end of its vote is taken into account.
@@ -38,6 +40,11 @@ pub struct OutcomeReading {
 impl OutcomeReading {
     #[must_use]
     pub fn conclude(&self, vote: &VoteEnding) -> Conclusion {
+        if let Some(reason) = &vote.voided {
+            let sentence = format!("no answer: {reason}");
+            let answers = self.of_kind.answers;
+            return Conclusion { answers, ..Conclusion::new(ConclusionKind::Undecided, sentence) }.bounded();
+        }
         let mut conclusion = self.of_kind.clone();
         if let Some(gap) = self.describe_gap(vote) {
             if matches!(conclusion.kind, ConclusionKind::DoesNotHold | ConclusionKind::PartlyFailed) {

@@ -52,6 +52,7 @@ fn vote_on(outcomes: &[Option<Outcome>]) -> VoteEnding {
         accepted: outcomes.iter().flatten().count() as u64,
         failed: 0,
         unchecked: None,
+        voided: None,
     }
 }
 

@@ -80,8 +80,13 @@ fn conclude(plan: &Plan, runs: &[Run]) -> (Conclusion, String) {
     for run in runs {
         assembler.push(Some(&vec![run.clone()].into()), &mut value).expect("it fits");
     }
-    let vote =
-        VoteEnding { state: JobState::Reconciled, accepted: runs.len() as u64, failed: 0, unchecked: None };
+    let vote = VoteEnding {
+        state: JobState::Reconciled,
+        accepted: runs.len() as u64,
+        failed: 0,
+        unchecked: None,
+        voided: None,
+    };
     let conclusion = assembler.reading(&mut value).expect("it fits").conclude(&vote);
     (conclusion, String::from_utf8(value).expect("text"))
 }

@@ -103,7 +103,7 @@ fn result(plan: &Plan, outcomes: &[Option<Outcome>]) -> (String, Conclusion) {
         assembler.push(outcome.as_ref(), &mut value).expect("writing to a Vec cannot fail");
     }
     let accepted = outcomes.iter().flatten().count() as u64;
-    let vote = VoteEnding { state: JobState::Incomplete, accepted, failed: 0, unchecked: None };
+    let vote = VoteEnding { state: JobState::Incomplete, accepted, failed: 0, unchecked: None, voided: None };
     let conclusion = assembler.reading(&mut value).expect("writing to a Vec cannot fail").conclude(&vote);
     (String::from_utf8(value).expect("text"), conclusion)
 }

@@ -413,7 +413,8 @@ fn the_conclusion_names_failed_units_and_workers_without_a_report() {
     let conclude = |report: MachineReport| {
         let mut assembler = ResultAssembler::new(&plan);
         assembler.push(Some(&report.into()), &mut io::sink()).expect("a sink takes everything");
-        let vote = VoteEnding { state: JobState::Incomplete, accepted: 1, failed: 1, unchecked: None };
+        let vote =
+            VoteEnding { state: JobState::Incomplete, accepted: 1, failed: 1, unchecked: None, voided: None };
         let conclusion = assembler.reading(&mut io::sink()).expect("a sink takes everything").conclude(&vote);
         (conclusion.kind, conclusion.sentence)
     };

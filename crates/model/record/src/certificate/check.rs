@@ -188,6 +188,7 @@ impl EntryVerifier {
             Record::Extended { stage, tasks, .. } => self.check_extended(stage, tasks),
             Record::Dropped(dropped) => self.check_dropped(dropped),
             Record::Over { state, .. } => self.check_over(state),
+            Record::Voided(voided) => Err(CertificateFault::Voided(voided.reason(&self.plan))),
             Record::Submitted(_) => Err(CertificateFault::Submission { position, first: false }),
             // These records concern a worker and only mention the job. No rule applies to them.
             Record::Quarantined(_) | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => Ok(()),

@@ -169,6 +169,8 @@ pub enum CertificateFault {
         if *trusted == 0 { AFTER_KEY_CHANGE } else { "" }
     )]
     Untrusted { index: u64, trusted: u32, quorum: u32 },
+    #[error("the job has no answer: {0}")]
+    Voided(String),
 }
 
 /// Returns the name used in reports and on the wire.

@@ -1,4 +1,4 @@
-//! Applies the entries about one job: verdicts, late ballots, corrections, dropped tasks and notes.
+//! Applies the entries about one job: verdicts, late ballots, corrections, dropped tasks, objections and notes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,10 +11,14 @@ use wire::{
     status::{JobProgress, JobState},
 };
 
-use super::{standings::EngineEvidence, task_set::TaskSet, violation::RuleViolation, voters::VoterRecords};
+use super::{
+    objections::JobObjections, standings::EngineEvidence, task_set::TaskSet, violation::RuleViolation,
+    voters::VoterRecords,
+};
 use crate::{
     audit::AuditTally,
     ledger::{Decided, Dropped, NoteTopic, Submitted},
+    objection::Voided,
 };
 
 /// Limits three lists in a job's notes: the differences of each dissenter, the failures and the outvoted
@@ -74,6 +78,9 @@ pub struct JobVotes {
     /// The tasks that count as unaccepted. `None` unless the job's version of answers lets it drop tasks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unaccepted: Option<TaskSet>,
+    /// Omitted while empty, so that earlier versions can read the rows of other jobs.
+    #[serde(default, skip_serializing_if = "JobObjections::is_empty")]
+    pub objections: JobObjections,
 }
 
 /// A decided task that may still get a late ballot or a correction.
@@ -194,6 +201,7 @@ impl JobFacts {
             decided: TaskSet::default(),
             recent: BTreeMap::new(),
             unaccepted: submitted.answers.has_searches().then(TaskSet::default),
+            objections: JobObjections::default(),
         };
         let heading = submitted.heading();
         let is_screening = heading.as_ref().is_some_and(|heading| heading.is_screening);
@@ -290,6 +298,34 @@ impl JobFacts {
         self.unaccepted -= excused;
         self.notes.superfluous += excused + decided.insert_all(dropped.tasks());
         Ok(())
+    }
+
+    /// Returns whether an objection is open, or has left the job without an answer.
+    pub fn is_contested(&self) -> bool {
+        self.votes.as_ref().is_some_and(|votes| !votes.objections.is_empty())
+    }
+
+    /// Returns `None` unless the job is open and may have objections. A snapshot names fields by position, so it can
+    /// hold them only after `unaccepted`.
+    pub(super) fn objections_mut(&mut self) -> Option<&mut JobObjections> {
+        let votes = self.votes.as_mut().filter(|votes| votes.unaccepted.is_some())?;
+        (self.end.is_none() && !votes.objections.is_void()).then_some(&mut votes.objections)
+    }
+
+    /// Closes all tasks as unaccepted. Returns `None` unless the job has an open objection.
+    pub(super) fn void(&mut self, &Voided { tasks, .. }: &Voided) -> Option<()> {
+        if !(self.decided()..=JOB_TASKS_BOUND).contains(&tasks) {
+            return None;
+        }
+        self.objections_mut()?.void()?;
+        self.accepted = 0;
+        self.unaccepted = tasks;
+        self.notes.superfluous = 0;
+        let votes = self.votes.as_mut()?;
+        votes.decided.insert_all(0..tasks);
+        // No dissenter is corrected to a void outcome.
+        votes.recent.clear();
+        Some(())
     }
 
     /// Records that the job's plan has grown to `tasks` tasks.

@@ -16,6 +16,7 @@ mod eviction;
 mod history;
 mod job;
 mod members;
+mod objections;
 pub mod participants;
 pub mod standings;
 mod task_set;
@@ -45,6 +46,7 @@ pub use self::{
     history::SnapshotHistory,
     job::{JobEnd, JobFacts, JobNotes, JobVotes, NOTES_MAX, RecentTask, Removal},
     members::{EnrolledClient, Members},
+    objections::JobObjections,
     task_set::TaskSet,
     violation::RuleViolation,
 };
@@ -170,6 +172,10 @@ impl State {
             Record::Over { job, state } => {
                 retired = self.end(*job, JobEnd { state: *state, at_ms, position }, &mut violations);
             }
+            Record::Objected(_) | Record::Refuted { .. } | Record::Voided(_) => {
+                violations
+                    .extend(self.apply_objection(&entry.record).ok_or(RuleViolation::InvalidObjection).err());
+            }
             Record::Noted { job, index, worker, topic, text } => {
                 if let Some(job) = self.jobs.get_mut(job) {
                     job.notes.add(*index, *worker, *topic, text.clone());
@@ -267,6 +273,19 @@ impl State {
         let facts = facts.filter(|facts| !facts.is_question)?;
         assert!(facts.end.is_some(), "only a finished job retires");
         Some(RetiredJob { id: oldest, facts: JobFacts { votes: None, ..*facts } })
+    }
+
+    /// Returns `None` if the record does not fit the objections of its job.
+    fn apply_objection(&mut self, record: &Record) -> Option<()> {
+        match record {
+            Record::Objected(objection) => {
+                let job = objection.counted.ballot.ballot.replica.job;
+                self.jobs.get_mut(&job)?.objections_mut()?.add(objection)
+            }
+            Record::Refuted { job, worker } => self.jobs.get_mut(job)?.objections_mut()?.refute(*worker),
+            Record::Voided(voided) => self.jobs.get_mut(&voided.job)?.void(voided),
+            _ => None,
+        }
     }
 
     fn retire_oldest_task(&mut self, newest: &Decided) -> Option<RecentTask> {

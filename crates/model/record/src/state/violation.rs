@@ -29,6 +29,8 @@ pub enum RuleViolation {
     InvalidExtension,
     #[error("tasks are dropped after task {0}, which is not an accepted task of a running search")]
     InvalidDrop(u64),
+    #[error("an objection is raised twice or in no open job, or is settled without being open")]
+    InvalidObjection,
     #[error("the job had already ended")]
     EndedAgain,
     #[error("the value of job {0} is removed, but the job had not ended or the value was already removed")]

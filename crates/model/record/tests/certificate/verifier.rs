@@ -22,6 +22,7 @@ use job::{
 };
 use record::{
     ledger::{Record, RecordedMethods},
+    objection::Voided,
     standing::{QuarantineReason, Quarantined},
     verdict::Verdict,
 };
@@ -396,6 +397,7 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         Record::Corrected { .. } => "Corrected",
         Record::Extended { .. } => "Extended",
         Record::Dropped(_) => "Dropped",
+        Record::Voided(_) => "Voided",
         Record::Over { .. } => "Over",
         Record::Quarantined(_) => "Quarantined",
         Record::Tested(_) => "Tested",
@@ -412,12 +414,35 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         | Record::Participation(_)
         | Record::Agreed(_)
         | Record::Noted { .. }
+        | Record::Objected(_)
+        | Record::Refuted { .. }
         | Record::UnitsScreened(_)
         | Record::UnitsVoted(_)
         | Record::UnitDissented(_)
         | Record::UnitQuarantined(_)
         | Record::UnitReadmitted { .. } => return None,
     })
+}
+
+/// Returns a job whose verdicts a confirmed objection has made void.
+fn void_scenario() -> JobScenario {
+    let mut scenario = expressions();
+    let difference = "at n = 12 the fast pass gives true".to_owned();
+    let voided =
+        Voided { job: scenario.job, index: 0, tasks: 3, difference, confirmed_by: vec![node(1), node(2)] };
+    scenario.records.insert(scenario.records.len() - 1, Record::Voided(Box::new(voided)));
+    scenario
+}
+
+#[test]
+#[ignore = "ci: needs Python"]
+fn both_verifiers_refuse_the_certificate_of_a_void_job() {
+    let certificate = void_scenario().certificate();
+    let own = check(&certificate).map(drop).map_err(|fault| fault.to_string());
+    for verified in [own, verify_in_python(&certificate).map(drop)] {
+        let reason = verified.expect_err("it proves no answer");
+        assert!(reason.contains("a defect of Quorate") && reason.contains("at n = 12"), "{reason}");
+    }
 }
 
 #[test]
@@ -453,11 +478,12 @@ fn python_and_the_specification_know_every_record() {
     scenario.records.splice(end..end, unchecked_records);
     let grown = crate::stages::searched();
     let ended_early = crate::searches::ended_early();
-    let records = [&scenario, &grown, &ended_early].into_iter().flat_map(|scenario| &scenario.records);
+    let void = void_scenario();
+    let records = [&scenario, &grown, &ended_early, &void].into_iter().flat_map(|scenario| &scenario.records);
     let mut names: Vec<_> = records.filter_map(name_in_a_certificate).collect();
     names.sort_unstable();
     names.dedup();
-    assert_eq!(names.len(), 11, "the scenarios have one of each: {names:?}");
+    assert_eq!(names.len(), 12, "the scenarios have one of each: {names:?}");
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/internals/certificate.md");
     let page = fs::read_to_string(page).expect("the page");
     let missing: Vec<_> = names.into_iter().filter(|name| !page.contains(name)).collect();

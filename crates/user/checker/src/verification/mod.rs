@@ -261,6 +261,8 @@ fn vote_ending(findings: &Findings) -> VoteEnding {
         accepted: findings.accepted,
         failed: findings.failed,
         unchecked: (findings.policy.electorate == Electorate::All).then(|| unchecked.to_owned()),
+        // The certificate of a void job does not hold.
+        voided: None,
     }
 }
 

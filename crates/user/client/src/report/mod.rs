@@ -132,6 +132,8 @@ pub struct ReportDraft {
     tasks: u64,
     /// Whether the job was still running when the draft began.
     is_early: bool,
+    /// Whether the job's verdicts are known to be void.
+    is_void: bool,
     window: TaskWindow,
     sums: ReportSums,
     turnout: Turnout,
@@ -153,6 +155,7 @@ impl Reporter {
         Ok(ReportDraft {
             tasks,
             is_early: self.context.state == JobState::Running,
+            is_void: false,
             window: TaskWindow::default(),
             sums: ReportSums::default(),
             turnout: Turnout::default(),
@@ -178,7 +181,7 @@ impl Reporter {
 
     /// Completes a draft that has all entries. If another pass is needed, calls `add_all` to add all entries
     /// to a new draft. That happens if there is no draft, if the plan has grown, if the end of the job invalidated
-    /// an early draft, or if an entry arrived after its task had left the window.
+    /// an early draft, if the job is void, or if an entry arrived after its task had left the window.
     ///
     /// # Errors
     /// As [`Reporter::begin`], or any error of `add_all`.
@@ -191,18 +194,23 @@ impl Reporter {
         let is_outdated = removed.is_some()
             || matches!(state, JobState::Incomplete | JobState::Abandoned)
             || !outcomes.differences.is_empty();
-        let mut pass = |unmatched| {
-            let mut draft = ReportDraft { window: TaskWindow::with_known(unmatched), ..self.begin()? };
-            add_all(&mut draft)?;
-            self.complete(draft)
+        let mut pass = |unmatched, is_void| {
+            let mut draft =
+                ReportDraft { window: TaskWindow::with_known(unmatched), is_void, ..self.begin()? };
+            add_all(&mut draft).map(|()| draft)
         };
         let is_current =
             |draft: &ReportDraft| draft.tasks == self.plan.tasks() && !(draft.is_early && is_outdated);
-        let (written, unmatched) = match draft.filter(is_current) {
-            Some(draft) => self.complete(draft)?,
-            None => pass(UnmatchedEvents::new())?,
+        let mut draft = match draft.filter(is_current) {
+            Some(draft) => draft,
+            None => pass(UnmatchedEvents::new(), false)?,
         };
-        Ok(if unmatched.is_empty() { written } else { pass(unmatched)?.0 })
+        let is_void = draft.turnout.voided().is_some();
+        if is_void {
+            draft = pass(UnmatchedEvents::new(), is_void)?;
+        }
+        let (written, unmatched) = self.complete(draft)?;
+        Ok(if unmatched.is_empty() { written } else { self.complete(pass(unmatched, is_void)?)?.0 })
     }
 
     fn complete(&self, mut draft: ReportDraft) -> io::Result<(WrittenReport, UnmatchedEvents)> {
@@ -223,7 +231,11 @@ impl Reporter {
         Ok((written, window.into_unmatched()))
     }
 
-    fn add_task(&self, draft: &mut ReportDraft, task: FinishedTask) -> io::Result<()> {
+    fn add_task(&self, draft: &mut ReportDraft, mut task: FinishedTask) -> io::Result<()> {
+        if draft.is_void {
+            task.decided.verdict = Verdict::Undecided;
+            task.corrected.clear();
+        }
         draft.sums.add(self, &task);
         let reason = match &task.decided.verdict {
             Verdict::Accepted(_) if self.context.outcomes.lost.contains(task.decided.index) => {
@@ -231,6 +243,9 @@ impl Reporter {
             }
             Verdict::Accepted(_) => self.context.removed.clone(),
             Verdict::Failed(reason) => Some(reason.clone()),
+            Verdict::Undecided if draft.is_void => {
+                Some("its verdict is void, like all of this job".to_owned())
+            }
             Verdict::Undecided => Some(self.why_undecided(&task)),
         };
         let mut verdict = self.task_report(&task, reason, draft.ballots.is_some());

@@ -161,6 +161,7 @@ impl ReportSums {
             job: job.context.name.clone(),
             job_id: job.context.job.to_string(),
             status: job.context.state,
+            voided: turnout.voided().map(|voided| voided.reason(&job.plan)),
             worth,
             policy: job.policy.clone(),
             tasks,
