@@ -784,7 +784,7 @@ pub struct ResultArgs {
 }
 
 #[derive(Debug, Args)]
-#[command(group = ArgGroup::new("claim").multiple(true).conflicts_with_all(["value", "trust", "recheck", "sample", "seed", "data"])
+#[command(group = ArgGroup::new("claim").multiple(true).conflicts_with_all(["value", "trust", "recheck", "sample", "plain", "seed", "data"])
     .args(["constant", "decimals", "method", "strict", "out", "embedded", "workers", "embedded_liar", "no_gpu"]))]
 pub struct Verify {
     /// A certificate such as results/NAME/certificate.quorate, a folder of results, or a file of digits
@@ -803,6 +803,10 @@ pub struct Verify {
     /// false ones the draw would have caught
     #[arg(long, value_name = "N", requires = "recheck")]
     pub sample: Option<std::num::NonZeroU32>,
+    /// With --recheck, answer each expression with the slow reference evaluator alone. That also tests how a range
+    /// was cut and joined. The command first says how long it may take
+    #[arg(long, requires = "recheck", conflicts_with = "sample")]
+    pub plain: bool,
     /// The seed of the draw, to repeat an earlier --sample. A draw proves nothing if the certificate's author
     /// could know its seed [default: random]
     #[arg(long, value_name = "SEED", requires = "sample")]

@@ -47,6 +47,9 @@ pub(crate) const VERIFY: &str = "Examples:
   # Trust no worker, and compute a random sample of the job again
   coordinator verify results/twin-primes --recheck --sample 80
 
+  # Answer the job's statements again, with none of the workers' rewrites and sieves
+  coordinator verify results/twin-primes --recheck --plain
+
   # Check a file of digits, whose first digits tell the constant
   coordinator verify pi.txt
 

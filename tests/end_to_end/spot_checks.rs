@@ -258,3 +258,35 @@ fn the_tasks_of_other_jobs_are_drawn_whole() {
         "but at 50 the answer",
     );
 }
+
+#[test]
+fn the_reference_alone_confirms_honest_answers_and_says_what_it_leaves_out() {
+    let lines = [
+        "let f(n) = n^2 + n + 41",
+        COUNT,
+        "for n in 0..=100: is_prime(f(n))",
+        "find n in 1..=4000: n % 7 == 0",
+        "sum(n in 1..=20000: n % 9) == 5",
+        "sqrt(2)",
+        "1 / 0",
+    ];
+    let certificate = WrittenCertificate::of(&scans(&lines));
+    let (code, text) = certificate.run_verify(&["--recheck", "--plain"]);
+    assert_eq!(code, Some(0), "{text}");
+    assert_contains(&text, "note: the reference evaluator may take about");
+    assert_contains(&text, "by the reference evaluator alone, 5 expressions had the same answers");
+    assert_contains(&text, "anything about 1 expression without a proven answer");
+
+    let integral = WrittenCertificate::of(&scans(&[COUNT, "integral(x in 0..1: x) < 1"]));
+    let (code, text) = integral.run_verify(&["--recheck", "--plain"]);
+    assert_eq!(code, Some(6), "{text}");
+    assert_contains(&text, "confirmed 1 of 2 answers");
+}
+
+#[test]
+fn the_reference_alone_refutes_a_single_false_block() {
+    let forged = WrittenCertificate::of(&with_false_blocks(&scans(&[COUNT]), [200].into_iter()));
+    let (code, text) = forged.run_verify(&["--recheck", "--plain"]);
+    assert_eq!(code, Some(1), "{text}");
+    assert_contains(&text, "has the answer `1334`, but the reference evaluator gives `1333`");
+}

@@ -17,6 +17,7 @@ mod machine_paths;
 mod manifests;
 mod pages;
 mod purity;
+mod reference;
 mod repository;
 mod rust_source;
 mod setup;

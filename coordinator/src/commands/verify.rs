@@ -42,9 +42,12 @@ pub(super) async fn run(mut arguments: Verify) -> Result<ExitCode, CommandError>
             path.display()
         )));
     }
-    let Verify { file, value, trust, recheck, sample, seed, data, extract, json, .. } = arguments;
-    let recheck =
-        recheck.then(|| sample.map_or(RecheckScope::All, |size| RecheckScope::Sample { size, seed }));
+    let Verify { file, value, trust, recheck, sample, plain, seed, data, extract, json, .. } = arguments;
+    let recheck = recheck.then_some(match sample {
+        Some(size) => RecheckScope::Sample { size, seed },
+        None if plain => RecheckScope::Plain,
+        None => RecheckScope::All,
+    });
     match CertificateCheck::of(&VerifyOptions { file, value, trust, data, extract, recheck, is_quiet: json })
     {
         Ok(check) if json => println!("{}", check.to_json()),

@@ -105,6 +105,8 @@ pub enum AloneError {
     },
     #[error("task {index} has no outcome: {reason}")]
     Engine { index: u64, reason: String },
+    #[error("task {index} has no outcome, because of a defect of Quorate: {difference}; please report it")]
+    Differs { index: u64, difference: Box<job::expressions::Difference> },
     #[error(
         "--gpu: no task of this job has a GPU kernel; there are kernels for hexadecimal digits, ranges of integers, \
          and a million decimals or more; omit --gpu"
@@ -125,6 +127,13 @@ pub enum AloneError {
 }
 
 impl AloneError {
+    fn of_engine(index: u64, error: engine::EngineError) -> Self {
+        match error {
+            engine::EngineError::Differs(difference) => Self::Differs { index, difference },
+            error => Self::Engine { index, reason: error.to_string() },
+        }
+    }
+
     /// Returns the exit code, from the table in `cli::exit`.
     pub fn exit_code(&self) -> u8 {
         match self {
@@ -132,7 +141,7 @@ impl AloneError {
                 exit::NEITHER
             }
             Self::GpuFailed { .. } => exit::BROKEN,
-            Self::Engine { .. } => exit::INCOMPLETE,
+            Self::Engine { .. } | Self::Differs { .. } => exit::INCOMPLETE,
             Self::Job(UnusableJob::Unreadable { .. })
             | Self::File { .. }
             | Self::TooLarge { .. }
@@ -221,7 +230,7 @@ pub fn outcome_of(
     let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
     let _memory = reserve(0, task, formula, config::threads_available())?;
     let outcome = engine::run_on_cpu(task, formula, &control_with(programs, pieces));
-    let outcome = outcome.map_err(|error| AloneError::Engine { index: 0, reason: error.to_string() })?;
+    let outcome = outcome.map_err(|error| AloneError::of_engine(0, error))?;
     Ok(outcome.into_bytes())
 }
 
@@ -390,7 +399,8 @@ fn compute_task(
     gpus: Option<&dyn Gpus>,
 ) -> Result<(Outcome, Engine), AloneError> {
     let no_outcome = |error: &dyn std::error::Error| AloneError::Engine { index, reason: error.to_string() };
-    let on_cpu = || engine::run_on_cpu(task, formula, control).map_err(|error| no_outcome(&error));
+    let on_cpu =
+        || engine::run_on_cpu(task, formula, control).map_err(|error| AloneError::of_engine(index, error));
     let Some(gpus) = gpus.filter(|_| task.engines().contains(&Engine::Gpu)) else {
         return Ok((on_cpu()?, Engine::Cpu));
     };

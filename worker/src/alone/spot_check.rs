@@ -16,7 +16,10 @@ use wire::formula::Formula;
 use crate::{config, machine::memory};
 
 pub use arithmetic::control::{Cancelled, Control};
-pub use compute::audit::{AuditFault, RangeSpots, Spot, spots};
+pub use compute::{
+    audit::{AuditFault, RangeSpots, Spot, spots},
+    engine::comparison,
+};
 
 /// Returns how many of these tasks can run at once: one for each thread, as far as the memory allows.
 pub fn parallel_tasks_max(tasks: impl Iterator<Item = Task>) -> NonZeroUsize {

@@ -103,6 +103,7 @@ impl Executor {
             .on_pool(|| audit::audit_with(&sums, task, order.formula, outcome, slices, &seed, &work.control));
         let finding = finding.map_err(|error| match error {
             audit::AuditError::Cancelled(_) => NotComputed::Cancelled,
+            audit::AuditError::Differs(difference) => NotComputed::Failed(difference.to_string()),
             audit::AuditError::Impossible(reason) => NotComputed::Failed(reason),
         })?;
         let elapsed = start.elapsed();

@@ -19,10 +19,10 @@
 //! Every defect in an outcome or a witness is reported as [`AuditFinding::Failed`].
 
 use arithmetic::control::{Cancelled, Control};
-use job::{outcome::Outcome, task::Task};
+use job::{expressions::Difference, outcome::Outcome, task::Task};
 use wire::formula::Formula;
 
-use crate::kinds::{self, AuditAbort, Challenge};
+use crate::kinds::{self, AuditAbort, Challenge, EngineError};
 
 pub use digits::constants::{Witness, WitnessPart};
 
@@ -45,6 +45,9 @@ pub enum AuditError {
     /// This machine cannot run the audit.
     #[error("{0}")]
     Impossible(String),
+    /// The auditor's own fast pass differs from the reference evaluator, and does so again when it is repeated.
+    #[error(transparent)]
+    Differs(Box<Difference>),
 }
 
 /// Returns whether outcomes of this task and formula can be audited. This holds for expressions, ranges,
@@ -111,6 +114,13 @@ pub fn audit_with(
     let challenge = Challenge { formula, outcome, outcome_bytes_max, witness, seed, sums, control };
     match kinds::of(task).audit(&challenge) {
         Ok(strength) => Ok(AuditFinding::Passed { strength }),
+        Err(AuditAbort::Fault(AuditFault::Differs(difference))) => {
+            Err(match kinds::repeated(kinds::of(task), *difference, control) {
+                EngineError::Differs(difference) => AuditError::Differs(difference),
+                EngineError::Cancelled(cancelled) => cancelled.into(),
+                error => AuditError::Impossible(error.to_string()),
+            })
+        }
         Err(AuditAbort::Fault(fault)) => Ok(AuditFinding::Failed(fault)),
         Err(AuditAbort::Cancelled(cancelled)) => Err(cancelled.into()),
         Err(AuditAbort::Impossible(reason)) => Err(AuditError::Impossible(reason)),

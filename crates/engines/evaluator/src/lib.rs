@@ -3,8 +3,10 @@
 //! [`mod@expression`] evaluates exactly or with enclosures, and defines every answer. [`scan`] evaluates a statement at
 //! many points. It compiles the integer part to a [`routine`], which runs in the CPU's vector [`lanes`] or on a card.
 //! The lanes take primes and factors of linear arguments from a `sieve`.
-//! [`words`] has the functions on small integers that all of them share.
+//! [`words`] has the functions on small integers that all of them share. [`comparison`] compares random points of this
+//! *fast pass* with the crate [`mod@reference`].
 
+pub mod comparison;
 pub mod expression;
 pub mod lanes;
 pub mod routine;

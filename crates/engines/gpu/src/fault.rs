@@ -1,6 +1,7 @@
 //! Defines the errors of the GPU engine. Their messages tell the user what to do.
 
 use arithmetic::control::Cancelled;
+use job::expressions::ComparedPlace;
 
 use super::{diagnosis::GpuProblem, receipt::ReceiptFault, slurm::SlurmCardsError};
 
@@ -84,6 +85,17 @@ pub enum GpuError {
         /// The results of the GPU and of the CPU.
         difference: String,
     },
+    /// The result for one statement is wrong, although the card computes other statements correctly. The fault lies in
+    /// the code for that statement, which Quorate and the driver have generated.
+    #[error(
+        "the statement is left to the cores, since its result on {device} fails a comparison: {difference}"
+    )]
+    Differs {
+        device: String,
+        difference: String,
+        /// Where the cores differ from the reference evaluator too.
+        place: Option<Box<ComparedPlace>>,
+    },
     /// A kernel failed a known-answer test.
     #[error(
         "{device} failed the known-answer test of {kernel}: {difference}; its results cannot be trusted: check its \
@@ -116,6 +128,6 @@ fn remedies(problems: &[GpuProblem]) -> String {
 impl GpuError {
     /// Returns whether this error puts the engine out of service.
     pub fn ends_service(&self) -> bool {
-        !matches!(self, Self::Cancelled(_) | Self::NoKernel)
+        !matches!(self, Self::Cancelled(_) | Self::NoKernel | Self::Differs { .. })
     }
 }

@@ -122,6 +122,7 @@ pub struct GpuEngine {
     residue_paces: Mutex<ResiduePaces>,
     long: LongState,
     scan_kernels: ScanKernels,
+    differing: scan::DifferingStatements,
     sampler: Sampler,
     bit_flip: bool,
 }
@@ -177,6 +178,7 @@ impl GpuEngine {
             residue_paces: Mutex::default(),
             long: LongState::default(),
             scan_kernels: ScanKernels::default(),
+            differing: scan::DifferingStatements::default(),
             sampler: Sampler::default(),
             bit_flip: false,
         }

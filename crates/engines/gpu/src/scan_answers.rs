@@ -44,6 +44,8 @@ const POINTS: u32 = 650;
 const INVOCATION_POINTS: u32 = 5;
 /// It is false near the end of its range.
 const RANGE_BODY: &str = "n^5 % 30 == n % 30 and n != 60";
+/// It is first false after [`POINTS`] points.
+const FALSE_RANGE: &str = "for n in 1..=2^22: n % 977 != 0";
 
 /// Returns the first points of a statement as a task.
 fn task(statement: &str) -> ScanTask {
@@ -78,6 +80,16 @@ impl GpuEngine {
                 Err(self.wrong_sum(format!("`{RANGE_BODY}` gave {found:?}, and should give {expected:?}")))
             }
         }
+    }
+
+    /// Repeats the known sums, and looks for a known counterexample. No CPU samples these dispatches.
+    pub(super) fn still_computes_ranges(&self) -> bool {
+        let runs =
+            [1, POINTS + 1].map(|first| PointRun { outer: Vec::new(), first: first.into(), length: POINTS });
+        let reports = widest_routine(&ScanTask { last: (2 * POINTS).into(), ..task(FALSE_RANGE) })
+            .map(|routine| self.run_routine(&routine, &runs));
+        matches!(reports, Some(Ok(reports)) if matches!(reports[..], [PointRunReport::Settled(_), PointRunReport::Ends]))
+            && SUMS.into_iter().all(|(statement, first)| self.check_sum(statement, first).is_ok())
     }
 
     pub(super) fn check_factor_lists(&self) -> Result<(), GpuError> {

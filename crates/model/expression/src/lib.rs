@@ -59,6 +59,7 @@ mod scan_source;
 pub mod spelling;
 mod statement;
 mod syntax;
+mod tree;
 pub mod typed;
 
 pub use self::{
@@ -80,6 +81,7 @@ pub use self::{
         LogicFormula, NamedConstant, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, Term,
         Values, split_last_operand,
     },
+    tree::{StatementTree, TreeRoot},
 };
 use self::{
     grammar::{check_variable, complete_expression, scope::NameScope},

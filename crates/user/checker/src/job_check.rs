@@ -59,6 +59,7 @@ impl JobCheck {
         }
         let mut check = Self::untimed(job, "it is too long to express");
         check.warnings = warnings_without_trial(job);
+        check.warnings.extend(kinds::of(&job.spec.work).computed_warnings(&job.plan));
         if let Some(trial) = kinds::of(&job.spec.work).trial(job)? {
             check.time = ReplicaTime::Estimated(
                 trial.elapsed().saturating_mul(u32::try_from(check.tasks).unwrap_or(u32::MAX)),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use client::exit::CommandError;
 use indicatif::{ProgressBar, ProgressStyle};
-use job::{outcome::Outcome, plan::Plan, task::Task};
+use job::{expressions::Difference, outcome::Outcome, plan::Plan, task::Task};
 use user_files::local_pieces::LocalPieces;
 use wire::digest::Digest;
 use worker::{
@@ -46,6 +46,7 @@ impl Recheck {
     pub(crate) fn compute(&self, index: u64, task: &Task) -> Result<Vec<u8>, CommandError> {
         worker::alone::outcome_of(task, self.programs.as_ref(), &self.pieces).map_err(|error| {
             let reason = match error {
+                AloneError::Differs { difference, .. } => return defect(index, &difference),
                 AloneError::Engine { reason, .. } => reason,
                 AloneError::TooLarge { error, .. } => worker::machine::memory::explain(&error),
                 other => other.to_string(),
@@ -88,6 +89,13 @@ impl Recheck {
             programs.supply(index, outcome);
         }
     }
+}
+
+/// The workers may have run the same faulty code, so the certificate proves nothing.
+pub(crate) fn defect(index: u64, difference: &Difference) -> CommandError {
+    CommandError::Unproven(format!(
+        "task {index} meets a defect of Quorate, so its accepted outcome cannot be trusted: {difference}; please report it"
+    ))
 }
 
 /// Returns a bar that counts `count` recomputed `items`.

@@ -137,7 +137,8 @@ impl GpuPool {
         Some((channel, variant))
     }
 
-    /// Returns `None` if the card declines the task or fails, or if the task is cancelled.
+    /// Returns `None` if the card declines the task or fails, or if the task is cancelled. If the reference evaluator has
+    /// contradicted the CPU in the card's process, `control` gets that place as its extension.
     fn compute(
         &self,
         card: Unit,
@@ -157,7 +158,12 @@ impl GpuPool {
             progress.resumable.iter().for_each(&mut *save);
             control.check().is_ok()
         });
-        let CardReply::Computed { outcome, card_work, host_work } = reply.ok()??.body else { return None };
+        let reply = reply.ok()??.body;
+        if let CardReply::Differs(place) = reply {
+            control.set_extension(*place);
+            return None;
+        }
+        let CardReply::Computed { outcome, card_work, host_work } = reply else { return None };
         let outcome = Outcome::from_bytes(&outcome, outcome.len()).map_err(|_| channel.unexpected()).ok()?;
         self.slot(card)?.note_success(&work);
         control.count_work(Engine::Gpu, card_work);

@@ -1,6 +1,9 @@
 //! Defines the reasons why an outcome can fail its audit.
 
-use job::{expressions::ShapeFault, series::SeriesFault};
+use job::{
+    expressions::{Difference, ShapeFault},
+    series::SeriesFault,
+};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AuditFault {
@@ -72,6 +75,9 @@ pub enum AuditFault {
     /// A block of a scan differs from its recomputation.
     #[error("the block of {place} claims {claimed}, but has {computed}")]
     Block { place: String, claimed: String, computed: String },
+    /// The recomputation itself differs from the reference evaluator. That says nothing about the outcome's worker.
+    #[error(transparent)]
+    Differs(Box<Difference>),
 }
 
 impl AuditFault {

@@ -8,7 +8,7 @@ use compute::{
     engine::{run_on_cpu, run_scan},
 };
 use evaluator::{
-    routine::{PointRun, PointTotals, Routine},
+    routine::{PointRun, Routine},
     scan::{Accelerator, BatchShape, CpuOnly, PointRunReport},
 };
 use job::{
@@ -131,7 +131,7 @@ fn the_checkpoints_of_a_failed_device_are_removed() {
     assert!(store.count_events("saved") > 0 && store.entries().is_empty());
 }
 
-/// Settles every run with a wrong checksum, and disowns the outcome at the end.
+/// Settles every run, and disowns the outcome at the end.
 struct DisowningDevice;
 
 impl Accelerator for DisowningDevice {
@@ -145,9 +145,9 @@ impl Accelerator for DisowningDevice {
         &self,
         _routine: &Routine,
         runs: &[PointRun],
-        _on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
     ) -> Result<Vec<PointRunReport>, Cancelled> {
-        Ok(vec![PointRunReport::Settled(PointTotals::default()); runs.len()])
+        runs.iter().map(on_cpu).collect()
     }
 
     fn finish(&self) -> Result<(), Cancelled> {

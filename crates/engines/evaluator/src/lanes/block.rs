@@ -34,6 +34,17 @@ pub struct LaneResult {
     pub set_aside: Vec<u32>,
     /// The number of points that have entered the lanes. A sieve has rejected the others.
     pub evaluated: u32,
+    /// Some of the settled points: see [`LaneRequest::watched`].
+    pub seen: Vec<SeenPoint>,
+}
+
+/// What one settled point has added to the totals.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SeenPoint {
+    pub index: u32,
+    pub checksum: u128,
+    pub is_hit: bool,
+    pub term: Option<Integer>,
 }
 
 /// What a routine gets besides its points, and what it gives besides their totals. A column has a value for each point.
@@ -45,6 +56,9 @@ pub struct LaneRequest<'a> {
     pub hits_wanted: usize,
     /// A column of zeros. It takes each settled term of a sum, and a 1 for each hit.
     pub terms: Option<&'a mut [i128]>,
+    /// Ascending indices. For each, the result shows the first point from there on that has a lane, and the first that
+    /// is a hit or has a term. Most points are neither.
+    pub watched: &'a [u32],
 }
 
 /// Returns memory for `code` that holds its constants. No run changes those, or relies on anything else in it.
@@ -73,6 +87,7 @@ pub(super) fn run_blocks<'a>(
         result: LaneResult::default(),
         limb_sums: None,
         extremum: None,
+        awaits_accepted: false,
     };
     let mut first_point = 0;
     for run in runs {
@@ -93,6 +108,8 @@ struct PointBlock<'a, 'r> {
     /// The sum of each column of the terms, without a sign.
     limb_sums: Option<[u128; 5]>,
     extremum: Option<FourLimbs>,
+    /// Whether the next hit or term is to be shown.
+    awaits_accepted: bool,
 }
 
 /// A run, with the index of its first point.
@@ -273,8 +290,48 @@ impl<'a> PointBlock<'a, '_> {
         }
         let set_aside = self.points(code.frame.active, Some(code.settled));
         self.result.set_aside.extend(set_aside);
+        if self.has_watched_lane() || (self.awaits_accepted && accepted > 0) {
+            self.show_watched();
+        }
 
         Ok(())
+    }
+
+    fn has_watched_lane(&self) -> bool {
+        self.request.watched.first().is_some_and(|index| *index <= self.point(self.lanes - 1))
+    }
+
+    #[cold]
+    fn show_watched(&mut self) {
+        let BlockCode { settled, accepted, goal, checksum, .. } = *self.code;
+        let memory = self.runner.memory;
+        for lane in 0..self.lanes {
+            let index = self.point(lane);
+            let passed = self.request.watched.iter().take_while(|watched| **watched <= index).count();
+            self.request.watched = &self.request.watched[passed..];
+            let is_accepted = goal != Goal::Holds && memory.contains(accepted, lane);
+            let is_shown = passed > 0 || (self.awaits_accepted && is_accepted);
+            self.awaits_accepted =
+                (self.awaits_accepted || passed > 0) && !is_accepted && goal != Goal::Holds;
+            if is_shown && memory.contains(settled, lane) {
+                let has_hits = matches!(goal, Goal::Find | Goal::Count);
+                self.result.seen.push(SeenPoint {
+                    index,
+                    checksum: memory.column(checksum).get(lane).cast_unsigned().into(),
+                    is_hit: is_accepted && has_hits,
+                    term: (is_accepted && !has_hits).then(|| self.term(lane).to_integer()),
+                });
+            }
+            if !self.awaits_accepted && !self.has_watched_lane() {
+                break;
+            }
+        }
+    }
+
+    fn term(&self, lane: usize) -> FourLimbs {
+        let term = &self.code.term;
+        let limb = |index: usize| self.runner.memory.column(term[index.min(term.len() - 1)]).get(lane);
+        FourLimbs(std::array::from_fn(|index| limb(index).cast_unsigned()))
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]

@@ -28,7 +28,7 @@ use std::{
 };
 
 pub use self::{
-    block::{LaneRequest, LaneResult},
+    block::{LaneRequest, LaneResult, SeenPoint},
     instruction_set::InstructionSet,
 };
 use arithmetic::control::{Cancelled, Control};

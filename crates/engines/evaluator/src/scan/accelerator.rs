@@ -44,6 +44,11 @@ pub trait Accelerator {
         self.run(routine, runs, on_cpu)
     }
 
+    /// Returns the run on which the CPU has contradicted the device, if that is why it has failed.
+    fn contradicted_run(&self) -> Option<PointRun> {
+        None
+    }
+
     /// Is called before the CPU computes points that have no routine.
     ///
     /// # Errors

@@ -5,17 +5,15 @@ use expression::Goal;
 
 use super::{part::ScanPart, tiers::RoutineTiers};
 use crate::{
-    expression::{
-        fixed::FixedValue,
-        point::{PointEvaluator, Untested},
-    },
+    comparison::ComparedEvaluator,
+    expression::{fixed::FixedValue, point::Untested},
     routine::PointRun,
 };
 
 #[derive(Clone, Copy)]
 pub(super) struct ChunkScanner<'s> {
     pub(super) goal: Goal,
-    pub(super) evaluator: &'s PointEvaluator<'s>,
+    pub(super) evaluator: &'s ComparedEvaluator<'s>,
     pub(super) tiers: &'s RoutineTiers,
     /// A column for each running sum, with its value at each point.
     pub(super) inputs: &'s [&'s [i128]],

@@ -40,7 +40,7 @@ pub fn answer_range<A: Accelerator>(
         let positions = 0..=last.abs_diff(first);
         let point_rules =
             PointRules { answers: rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured: &[], control };
-        let scanner = match BlockScanner::new(&scan, positions.clone(), point_rules) {
+        let scanner = match BlockScanner::new(&scan, positions.clone(), point_rules, None) {
             Ok(scanner) => scanner,
             Err(EvalStop::Refused(refusal)) => {
                 return Ok(RangeAnswer::Refused { value: first, refusal: *refusal });

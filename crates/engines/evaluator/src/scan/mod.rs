@@ -8,16 +8,19 @@ mod ordered;
 mod part;
 mod running;
 mod scanner;
+mod split;
 mod stage;
 mod terms;
 mod tiers;
 mod walk;
 mod wrapped;
 
-use std::ops::RangeInclusive;
+use std::{borrow::Cow, ops::RangeInclusive, sync::Arc};
 
 use expression::Scan;
-use job::expressions::{BlockEnd, CarriedValue, Refusal, RefusalKind, ScanTask, ScannedBlock, Words};
+use job::expressions::{
+    BlockEnd, CarriedValue, ComparedPlace, Difference, Refusal, RefusalKind, ScanTask, ScannedBlock, Words,
+};
 
 pub use self::{
     accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
@@ -27,19 +30,26 @@ pub use self::{
 use arithmetic::control::{Cancelled, Control};
 
 use self::{
-    ordered::{OrderedScanner, ScanFilters, is_ordered},
+    ordered::{OrderedScanner, ScanFilters},
     part::ScanPart,
     scanner::{BlockScanner, ScanTuning, report_progress},
     stage::{Stage, StageRules},
     walk::PointWalk,
 };
 use crate::{
-    expression::{
-        AnswerRules, EvalStop,
-        point::{PointEvaluator, PointRules},
-    },
-    routine::Routine,
+    comparison::{Choice, ComparedEvaluator, Comparison},
+    expression::{AnswerRules, EvalStop, point::PointRules},
+    routine::{PointRun, Routine},
 };
+
+/// Why a scan has no result.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ScanError<E> {
+    /// The task is cancelled, or the accelerator has failed.
+    Stopped(E),
+    /// The reference evaluator contradicts the fast pass.
+    Differs(Box<Difference>),
+}
 
 /// The state of a task's scan, from which it can resume.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -55,16 +65,65 @@ pub struct ScanProgress {
 /// Computes the blocks of a task. It calls `save` wherever it could resume, and reports its progress to `control`.
 ///
 /// # Errors
-/// Fails if the task is cancelled, or the accelerator fails.
+/// Fails if the task is cancelled, if the accelerator fails, or if the reference differs at a random point.
 pub fn scan_task<A: Accelerator>(
     task: &ScanTask,
     resumed: ScanProgress,
     accelerator: &A,
     save: &mut dyn FnMut(&ScanProgress),
     control: &Control,
+) -> Result<Vec<ScannedBlock>, ScanError<A::Error>> {
+    let pass = FastPass::new(task, Some(Choice::Random), control);
+    pass.concluded(scan_blocks(&pass, resumed, accelerator, save))
+}
+
+/// Like [`scan_task`] on the CPU, but compares every point with the reference. It takes as long as the reference does.
+///
+/// # Errors
+/// Fails if the task is cancelled, or the reference differs.
+pub fn compare_every_point(
+    task: &ScanTask,
+    control: &Control,
+) -> Result<Vec<ScannedBlock>, ScanError<Cancelled>> {
+    let pass = FastPass::new(task, Some(Choice::Every), control);
+    pass.concluded(scan_blocks(&pass, ScanProgress::default(), &CpuOnly, &mut |_| {}))
+}
+
+/// Repeats the fast pass as far as `place` depends on it, and compares it with the reference there. The place may come
+/// from a liar, so only points of the task are evaluated.
+///
+/// # Errors
+/// Returns [`Cancelled`] if the task is cancelled.
+pub fn compare_at(
+    task: &ScanTask,
+    place: &ComparedPlace,
+    control: &Control,
+) -> Result<Option<Difference>, Cancelled> {
+    let pass = FastPass::new(task, Some(Choice::At(place.clone())), control);
+    let repeated = match (place.run, place.point.split_last()) {
+        (Some(run), Some((_, outer))) => match TaskScanner::new(&pass, task.first..=task.last, true) {
+            Ok(TaskScanner::Pointwise { scanner, .. }) => {
+                scanner.repeat(&PointRun { outer: outer.to_vec(), first: run.first, length: run.length })
+            }
+            _ => control.check(),
+        },
+        _ => scan_blocks(&pass, ScanProgress::default(), &CpuOnly, &mut |_| {}).map(drop),
+    };
+    match pass.concluded(repeated) {
+        Ok(()) => Ok(None),
+        Err(ScanError::Differs(difference)) => Ok(Some(*difference)),
+        Err(ScanError::Stopped(cancelled)) => Err(cancelled),
+    }
+}
+
+fn scan_blocks<A: Accelerator>(
+    pass: &FastPass<'_>,
+    resumed: ScanProgress,
+    accelerator: &A,
+    save: &mut dyn FnMut(&ScanProgress),
 ) -> Result<Vec<ScannedBlock>, A::Error> {
-    let filters = task.checked_scan().map(ScanFilters::of);
-    let mut scanner = match TaskScanner::new(task, task.first..=task.last, filters.as_ref(), true, control) {
+    let FastPass { task, control, .. } = *pass;
+    let mut scanner = match TaskScanner::new(pass, task.first..=task.last, true) {
         Ok(scanner) => scanner,
         Err(stop) => return Ok(vec![refused_block(stop)?]),
     };
@@ -126,27 +185,28 @@ pub struct BlockStart<'b> {
 /// carries values, the block must be the first.
 ///
 /// # Errors
-/// Returns [`Cancelled`] if the task is cancelled.
+/// Fails if the task is cancelled, or the reference differs at a random point.
 pub fn scan_block(
     task: &ScanTask,
     positions: RangeInclusive<u128>,
     earlier_hits: u64,
     control: &Control,
-) -> Result<ScannedBlock, Cancelled> {
+) -> Result<ScannedBlock, ScanError<Cancelled>> {
     scan_block_from(task, positions, BlockStart { earlier_hits, carried: task.carried_after(None) }, control)
 }
 
 /// Like [`scan_block`], for any block.
 ///
 /// # Errors
-/// Returns [`Cancelled`] if the task is cancelled.
+/// As for [`scan_block`].
 pub fn scan_block_from(
     task: &ScanTask,
     positions: RangeInclusive<u128>,
     start: BlockStart<'_>,
     control: &Control,
-) -> Result<ScannedBlock, Cancelled> {
-    block_on_cpu(task, positions, start, true, control)
+) -> Result<ScannedBlock, ScanError<Cancelled>> {
+    let pass = FastPass::new(task, Some(Choice::Random), control);
+    pass.concluded(block_on_cpu(&pass, positions, start, true))
 }
 
 /// Like [`scan_block`], with exact arithmetic alone. Every other way must give the same.
@@ -159,23 +219,16 @@ pub fn scan_block_exactly(
     earlier_hits: u64,
     control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
-    block_on_cpu(
-        task,
-        positions,
-        BlockStart { earlier_hits, carried: task.carried_after(None) },
-        false,
-        control,
-    )
+    let start = BlockStart { earlier_hits, carried: task.carried_after(None) };
+    block_on_cpu(&FastPass::new(task, None, control), positions, start, false)
 }
 
 /// Returns the routines for the first points at `positions`: the one that is tried first, and a wider one if that differs.
 #[must_use]
 pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine> {
     let control = Control::default();
-    let filters = task.checked_scan().map(ScanFilters::of);
-    let Ok(TaskScanner::Pointwise { scanner, .. }) =
-        TaskScanner::new(task, positions.clone(), filters.as_ref(), true, &control)
-    else {
+    let pass = FastPass::new(task, None, &control);
+    let Ok(TaskScanner::Pointwise { scanner, .. }) = TaskScanner::new(&pass, positions.clone(), true) else {
         return Vec::new();
     };
     let mut walk = scanner.walk(&positions);
@@ -184,18 +237,16 @@ pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine
 }
 
 fn block_on_cpu(
-    task: &ScanTask,
+    pass: &FastPass<'_>,
     positions: RangeInclusive<u128>,
     start: BlockStart<'_>,
     uses_routines: bool,
-    control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
-    let filters = task.checked_scan().map(ScanFilters::of);
-    let mut scanner =
-        match TaskScanner::new(task, positions.clone(), filters.as_ref(), uses_routines, control) {
-            Ok(scanner) => scanner,
-            Err(stop) => return refused_block(stop),
-        };
+    let task = pass.task;
+    let mut scanner = match TaskScanner::new(pass, positions.clone(), uses_routines) {
+        Ok(scanner) => scanner,
+        Err(stop) => return refused_block(stop),
+    };
     let rest = BlockRest {
         positions,
         part: ScanPart { carried: start.carried.to_vec(), ..ScanPart::default() },
@@ -204,6 +255,45 @@ fn block_on_cpu(
         later_blocks: Vec::new(),
     };
     Ok(scanner.scan(rest, &CpuOnly, &mut |_, _| {})?.to_block(probable_max(task)))
+}
+
+/// What the scanner of a task refers to.
+struct FastPass<'t> {
+    task: &'t ScanTask,
+    /// `None` if no plan has such a task.
+    scan: Option<(Cow<'t, Scan>, ScanFilters)>,
+    comparison: Option<Arc<Comparison>>,
+    control: &'t Control,
+}
+
+impl<'t> FastPass<'t> {
+    /// `choice` says which points are compared with the reference.
+    fn new(task: &'t ScanTask, choice: Option<Choice>, control: &'t Control) -> Self {
+        let scan = task.checked_scan().map(|scan| {
+            let scan = if control.has_slip() { Cow::Owned(with_slip(scan)) } else { Cow::Borrowed(scan) };
+            let filters = ScanFilters::of(&scan);
+            (scan, filters)
+        });
+        let comparison = choice.and_then(|choice| Comparison::new(task, choice, control));
+        Self { task, scan, comparison, control }
+    }
+
+    /// A difference stops the scanner as a cancellation does. This tells them apart.
+    fn concluded<T, E>(&self, result: Result<T, E>) -> Result<T, ScanError<E>> {
+        match self.comparison.as_ref().and_then(|comparison| comparison.difference()) {
+            Some(difference) => Err(ScanError::Differs(Box::new(difference))),
+            None => result.map_err(ScanError::Stopped),
+        }
+    }
+}
+
+/// Plants the fault of [`Control::plant_slip`].
+fn with_slip(scan: &Scan) -> Scan {
+    let mut scan = scan.clone();
+    for sum in scan.running.iter_mut().flat_map(|running| &mut running.sums) {
+        sum.offset = sum.offset.saturating_add(2);
+    }
+    scan
 }
 
 /// The scanner of a task, with what it has learned about its speed.
@@ -225,27 +315,31 @@ struct BlockRest {
 impl<'s> TaskScanner<'s> {
     /// Refuses a task that no plan has, and one whose constants are refused.
     fn new(
-        task: &'s ScanTask,
+        pass: &'s FastPass<'s>,
         positions: RangeInclusive<u128>,
-        filters: Option<&'s ScanFilters>,
         uses_routines: bool,
-        control: &'s Control,
     ) -> Result<Self, EvalStop> {
+        let FastPass { task, control, .. } = *pass;
+        let comparison = pass.comparison.as_ref();
         control.check()?;
-        let Some((scan, filters)) = task.checked_scan().zip(filters).filter(|_| !positions.is_empty()) else {
+        let Some((scan, filters)) = pass.scan.as_ref().filter(|_| !positions.is_empty()) else {
             return Err(EvalStop::Refused(Box::new(Refusal {
                 kind: RefusalKind::Syntax,
                 message: Words::Malformed.into(),
             })));
         };
         let rules = point_rules(task, scan, control);
-        if !is_ordered(scan) {
-            let scanner = Box::new(BlockScanner::new(scan, positions, rules)?);
+        if !scan.is_ordered() {
+            let scanner = Box::new(BlockScanner::new(scan, positions, rules, comparison)?);
             return Ok(Self::Pointwise { scanner, tuning: Box::new(ScanTuning::new(uses_routines)) });
         }
         let stage_rules = StageRules { uses_routines, point_units: rules.point_units, control };
-        let stage = Stage::new(scan, PointEvaluator::new(scan, rules)?, stage_rules);
-        Ok(Self::Ordered { scanner: Box::new(OrderedScanner::new(task, stage, filters)), chunk_points: 0 })
+        let stage = Stage::new(scan, ComparedEvaluator::new(scan, rules, comparison)?, stage_rules);
+        let scanner = Box::new(OrderedScanner::new(task, stage, filters));
+        // A repeated comparison must not depend on the clock, which lets chunks grow.
+        let is_repeated = comparison.is_some_and(|comparison| comparison.is_repeated());
+        let chunk_points = if is_repeated { scanner.chunk_points_max() } else { 0 };
+        Ok(Self::Ordered { scanner, chunk_points })
     }
 
     fn scan<A: Accelerator>(

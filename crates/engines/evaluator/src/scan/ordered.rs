@@ -83,11 +83,6 @@ impl ScanFilters {
     }
 }
 
-/// Returns whether [`OrderedScanner`] must take the scan.
-pub(super) fn is_ordered(scan: &Scan) -> bool {
-    scan.header.recurrence.is_some() || scan.running.is_some() || scan.has_fractions
-}
-
 /// Returns whether routines may read the running sums from columns.
 fn has_columns(scan: &Scan) -> bool {
     let is_last = |variable| variable + 1 == scan.header.variables.len();
@@ -110,6 +105,10 @@ impl<'s> OrderedScanner<'s> {
         let sums = sums.collect();
         let terms = TermRules::new(scan.goal, task.agree_digits, whole.evaluator.precision_bits());
         Self { task, scan, stage: FilteredStage::new(whole, filters.own.as_ref()), sums, terms }
+    }
+
+    pub(super) fn chunk_points_max(&self) -> u32 {
+        self.stage.chunk_points_max()
     }
 
     pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {

@@ -4,7 +4,10 @@
 use std::{
     collections::VecDeque,
     ops::RangeInclusive,
-    sync::atomic::{AtomicUsize, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -20,15 +23,17 @@ use super::{
     accelerator::{Accelerator, BatchShape, PointRunReport},
     chunk::{ChunkScanner, points_in},
     part::ScanPart,
+    split::SplitRuns,
     stage::rounded_outwards,
     tiers::RoutineTiers,
     walk::{PointRow, PointWalk},
     wrapped::WrappedRows,
 };
 use crate::{
+    comparison::{ComparedEvaluator, Comparison},
     expression::{
         EvalStop,
-        point::{PointEvaluator, PointRules, Untested},
+        point::{PointRules, Untested},
     },
     routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
@@ -57,7 +62,7 @@ const DOUBTFUL_BATCH: BatchShape = BatchShape { run_length: 1 << 10, runs: 1 << 
 /// Scans the blocks of one task.
 pub(super) struct BlockScanner<'s> {
     scan: &'s Scan,
-    evaluator: PointEvaluator<'s>,
+    evaluator: ComparedEvaluator<'s>,
     checksum: ChecksumKind,
     uses_gate: bool,
     /// The headers whose coverage is recorded.
@@ -156,8 +161,9 @@ impl<'s> BlockScanner<'s> {
         scan: &'s Scan,
         positions: RangeInclusive<u128>,
         point_rules: PointRules<'s>,
+        comparison: Option<&Arc<Comparison>>,
     ) -> Result<Self, EvalStop> {
-        let evaluator = PointEvaluator::new(scan, point_rules)?;
+        let evaluator = ComparedEvaluator::new(scan, point_rules, comparison)?;
         let PointRules { answers: rules, point_units, control, .. } = point_rules;
         let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
         let headers = if rules.answers.has_coverage() { scan.headers() } else { Vec::new() };
@@ -268,7 +274,7 @@ impl<'s> BlockScanner<'s> {
             headers: &self.headers,
             point_units: self.point_units,
         };
-        RoutineTiers::of(source)
+        RoutineTiers::of(source, self.evaluator.subject())
     }
 
     fn chunk_scanner<'t>(&'t self, tuning: &'t ScanTuning, listed_max: usize) -> ChunkScanner<'t> {
@@ -369,13 +375,69 @@ impl<'s> BlockScanner<'s> {
             runs.extend_from_slice(&later_runs);
             ahead.push_back(AcceleratedBatch { shape, runs: later_runs, reports: Vec::new() });
         }
-        let mut reports = self.accelerate(&runs, tuning, accelerator)?;
+        let mut reports = self.accelerate_and_compare(&runs, shape, tuning, accelerator)?;
         for batch in ahead.iter_mut().rev() {
             batch.reports = reports.split_off(reports.len() - batch.runs.len());
         }
         tuning.ahead = ahead;
         runs.truncate(own_runs);
         Ok(AcceleratedBatch { shape, runs, reports })
+    }
+
+    /// Returns the accelerator's reports. A random stretch of the points gets a run of its own in the same batch, and the
+    /// reference must agree with the report on it.
+    fn accelerate_and_compare<A: Accelerator>(
+        &self,
+        runs: &[PointRun],
+        shape: BatchShape,
+        tuning: &mut ScanTuning,
+        accelerator: &A,
+    ) -> Result<Vec<PointRunReport>, A::Error> {
+        let Some(subject) = self.evaluator.subject() else {
+            return self.accelerate(runs, tuning, accelerator);
+        };
+        let stretch = subject.draw_stretch(runs, shape.runs.saturating_sub(runs.len()));
+        let split = stretch.as_ref().map(|stretch| SplitRuns::new(runs, stretch, tuning.wrapped.as_ref()));
+        let reports = self.accelerate(split.as_ref().map_or(runs, |split| &split.runs), tuning, accelerator);
+        if let Some(run) = accelerator.contradicted_run() {
+            // The fault may be the CPU's.
+            subject.compare_all_of(|| scan_rows(self.chunk_scanner(tuning, 0), tuning.rows_of(&run)))?;
+        }
+        let reports = reports?;
+        let Some((stretch, split)) = stretch.zip(split) else { return Ok(reports) };
+        if let PointRunReport::Settled(totals) = &reports[split.stretch] {
+            let rows = tuning.rows_of(&split.runs[split.stretch]);
+            if let Some(difference) = subject.compare_totals(&stretch, &rows, totals) {
+                // A difference that the CPU has too is the one to report.
+                subject.compare_all_of(|| scan_rows(self.chunk_scanner(tuning, 0), rows))?;
+                return Err(subject.stop_for(difference).into());
+            }
+        }
+        Ok(split.joined(self.scan.goal, reports))
+    }
+
+    /// Runs the routines on `run` again, as far as it is a run of the task. They then compare it with the reference.
+    pub(super) fn repeat(&self, run: &PointRun) -> Result<(), Cancelled> {
+        let start = [run.outer.as_slice(), &[run.first]].concat();
+        let position = self.scan.position_of(&start).filter(|position| self.positions.contains(position));
+        let Some(position) = position else { return Ok(()) };
+        let mut walk = self.walk(&(position..=*self.positions.end()));
+        while let Some(row) = walk.row()? {
+            let distance = row.distance_to(&start).filter(|_| !row.is_doubtful);
+            let tiers = (distance == Some(0)).then(|| self.tiers(&self.sides_with(row, &[])));
+            if walk.position() != Some(position) {
+                break;
+            }
+            let run_length = match &tiers {
+                Some(tiers) => run.length.min(chunk_points_max(tiers)),
+                None => distance.unwrap_or(u32::MAX),
+            };
+            let taken = walk.take(BatchShape { run_length, runs: 1, points: run_length.into() }, &[])?;
+            if let (Some(tiers), [run]) = (tiers, &taken[..]) {
+                return tiers.run_each(run, self.control);
+            }
+        }
+        Ok(())
     }
 
     /// Returns the accelerator's reports. If it defers many runs, it gets the wide routine for them and all later ones.

@@ -14,9 +14,10 @@ use super::{
     tiers::RoutineTiers,
 };
 use crate::{
+    comparison::ComparedEvaluator,
     expression::{
         EvalStop,
-        point::{PointEvaluator, PointValue, Untested},
+        point::{PointValue, Untested},
     },
     routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
@@ -31,7 +32,7 @@ pub(super) struct StageRules<'s> {
 
 pub(super) struct Stage<'s> {
     pub(super) scan: &'s Scan,
-    pub(super) evaluator: PointEvaluator<'s>,
+    pub(super) evaluator: ComparedEvaluator<'s>,
     pub(super) rules: StageRules<'s>,
     prepared: Mutex<PreparedTiers>,
 }
@@ -53,7 +54,7 @@ pub(super) struct PassingPoints {
 }
 
 impl<'s> Stage<'s> {
-    pub(super) fn new(scan: &'s Scan, evaluator: PointEvaluator<'s>, rules: StageRules<'s>) -> Self {
+    pub(super) fn new(scan: &'s Scan, evaluator: ComparedEvaluator<'s>, rules: StageRules<'s>) -> Self {
         Self { scan, evaluator, rules, prepared: Mutex::default() }
     }
 
@@ -84,7 +85,7 @@ impl<'s> Stage<'s> {
         if sides != prepared.sides {
             let variables: Vec<_> =
                 sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
-            let tiers = RoutineTiers::of(RoutineSource {
+            let source = RoutineSource {
                 scan: self.scan,
                 constants: &self.evaluator.integer_constants(),
                 variables: &variables,
@@ -93,7 +94,8 @@ impl<'s> Stage<'s> {
                 uses_gate: true,
                 headers: &self.scan.headers(),
                 point_units: self.rules.point_units,
-            });
+            };
+            let tiers = RoutineTiers::of(source, self.evaluator.subject());
             *prepared = PreparedTiers { sides, tiers: Arc::new(tiers) };
         }
         Arc::clone(&prepared.tiers)

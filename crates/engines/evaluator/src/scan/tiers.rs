@@ -2,12 +2,16 @@
 
 use std::{
     ops::RangeInclusive,
-    sync::atomic::{AtomicUsize, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
 };
 
 use arithmetic::control::{Cancelled, Control};
 
 use crate::{
+    comparison::Subject,
     lanes::{LaneCode, LaneRequest, LaneResult},
     routine::{PointRun, Routine, RoutineSource},
 };
@@ -24,14 +28,15 @@ pub(super) struct RoutineTiers {
     lanes: Vec<LaneCode>,
     /// The index of the routine that the CPU tries first.
     first: AtomicUsize,
+    subject: Option<Arc<Subject>>,
 }
 
 impl RoutineTiers {
-    pub(super) fn of(source: RoutineSource<'_>) -> Self {
+    pub(super) fn of(source: RoutineSource<'_>, subject: Option<Arc<Subject>>) -> Self {
         let routines = source.routines();
         let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
         let lanes = routines.iter().chain(&filters).map(LaneCode::new).collect();
-        Self { routines, lanes, first: AtomicUsize::new(0) }
+        Self { routines, lanes, first: AtomicUsize::new(0), subject }
     }
 
     /// See [`LaneCode::sieved_points`].
@@ -47,7 +52,7 @@ impl RoutineTiers {
         hits_wanted: usize,
         control: &Control,
     ) -> Result<LaneResult, Cancelled> {
-        self.run(runs, LaneRequest { inputs, hits_wanted, terms: None }, control)
+        self.run(runs, LaneRequest { inputs, hits_wanted, ..LaneRequest::default() }, control)
     }
 
     /// Like [`RoutineTiers::settle`] for a sum or a count, and gives the term of each point. That is 0 if the point is
@@ -60,7 +65,28 @@ impl RoutineTiers {
     ) -> Result<LaneResult, Cancelled> {
         terms.clear();
         terms.resize(point_count(runs) as usize, 0);
-        self.run(runs, LaneRequest { inputs: &[], hits_wanted: 0, terms: Some(terms) }, control)
+        self.run(runs, LaneRequest { terms: Some(terms), ..LaneRequest::default() }, control)
+    }
+
+    /// Runs each routine on all of `run`, only to compare it with the reference.
+    pub(super) fn run_each(&self, run: &PointRun, control: &Control) -> Result<(), Cancelled> {
+        let runs = std::slice::from_ref(run);
+        self.lanes
+            .iter()
+            .try_for_each(|code| self.run_lanes(code, runs, LaneRequest::default(), control).map(drop))
+    }
+
+    fn run_lanes(
+        &self,
+        code: &LaneCode,
+        runs: &[PointRun],
+        request: LaneRequest<'_>,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
+        match &self.subject {
+            Some(subject) => subject.run_lanes(code, runs, request),
+            None => code.run_with(runs, request, control),
+        }
     }
 
     fn run(
@@ -75,7 +101,7 @@ impl RoutineTiers {
             return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
         };
         let terms = request.terms.as_deref_mut();
-        let mut result = first.run_with(runs, LaneRequest { terms, ..request }, control)?;
+        let mut result = self.run_lanes(first, runs, LaneRequest { terms, ..request }, control)?;
         for (tier, code) in tiers {
             let open = std::mem::take(&mut result.set_aside);
             if open.is_empty() {
@@ -89,8 +115,9 @@ impl RoutineTiers {
                 inputs: &inputs.iter().map(Vec::as_slice).collect::<Vec<_>>(),
                 hits_wanted: request.hits_wanted,
                 terms: terms.as_deref_mut(),
+                watched: &[],
             };
-            let wide = code.run_with(&selected(runs, &open), again, control)?;
+            let wide = self.run_lanes(code, &selected(runs, &open), again, control)?;
             if (open.len() - wide.set_aside.len()) as u64 * WIDE_SHARE_MAX > u64::from(result.evaluated) {
                 self.first.store(tier, Ordering::Relaxed);
             }

@@ -12,9 +12,10 @@ use wire::limits::TASK_SCAN_VALUES_MAX;
 
 use super::accelerator::BatchShape;
 use crate::{
+    comparison::ComparedEvaluator,
     expression::{
         EvalStop,
-        point::{PointEvaluator, Untested, VariableValues},
+        point::{Untested, VariableValues},
     },
     routine::PointRun,
 };
@@ -33,6 +34,13 @@ impl PointRow {
     /// Returns the values of each variable.
     pub(super) fn sides(&self) -> impl Iterator<Item = RangeInclusive<i128>> {
         self.outer.iter().map(|value| *value..=*value).chain([self.first..=self.last])
+    }
+
+    /// Returns how many points of the row precede `point`, at most `u32::MAX`. Returns `None` if the row lacks it.
+    pub(super) fn distance_to(&self, point: &[i128]) -> Option<u32> {
+        let (value, outer) = point.split_last()?;
+        let has_point = self.outer == outer && (self.first..=self.last).contains(value);
+        has_point.then(|| u32::try_from(value.abs_diff(self.first)).unwrap_or(u32::MAX))
     }
 
     pub(super) fn untested(&self) -> Untested {
@@ -62,7 +70,7 @@ struct OpenVariable {
 
 pub(super) struct PointWalk<'s> {
     scan: &'s Scan,
-    evaluator: &'s PointEvaluator<'s>,
+    evaluator: &'s ComparedEvaluator<'s>,
     control: &'s Control,
     /// The first position that has points left.
     position: Option<u128>,
@@ -85,7 +93,7 @@ pub(super) struct PointWalk<'s> {
 impl<'s> PointWalk<'s> {
     pub(super) fn new(
         scan: &'s Scan,
-        evaluator: &'s PointEvaluator<'s>,
+        evaluator: &'s ComparedEvaluator<'s>,
         positions: &RangeInclusive<u128>,
         control: &'s Control,
     ) -> Self {

@@ -771,8 +771,12 @@ fn ordinary_statements_defer_no_point_and_agree_with_exact_arithmetic() {
         let task = whole_task(statement);
         let positions = task.first..=task.last;
         let control = Control::default();
-        let block = scan::scan_block(&task, positions.clone(), 0, &control);
-        assert_eq!(block, scan::scan_block_exactly(&task, positions.clone(), 0, &control), "{statement}");
+        let block = scan::scan_block(&task, positions.clone(), 0, &control).unwrap();
+        assert_eq!(
+            block,
+            scan::scan_block_exactly(&task, positions.clone(), 0, &control).unwrap(),
+            "{statement}"
+        );
 
         let sides = &task.scan().expect("it is a scan").box_sides;
         let (last, outer) = sides.split_last().expect("it has a side");

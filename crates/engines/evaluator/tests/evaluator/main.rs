@@ -1,6 +1,7 @@
 //! Tests answers, routines and scans against known values and simple references.
 
 mod analysis;
+mod comparisons;
 mod expression_answers;
 mod expression_bounds;
 mod expression_claims;

@@ -3,7 +3,10 @@
 use arithmetic::control::Control;
 use evaluator::{
     expression::{AnswerRules, answer_knowing},
-    scan::{BlockStart, CpuOnly, ScanProgress, scan_block_exactly, scan_block_from, scan_task},
+    scan::{
+        BlockStart, CpuOnly, ScanProgress, compare_every_point, scan_block_exactly, scan_block_from,
+        scan_task,
+    },
 };
 use expression::ScanSource;
 use job::{
@@ -132,7 +135,8 @@ impl Cluster {
         let whole = task.first..=task.last;
         let start = BlockStart { earlier_hits: 0, carried: task.carried_after(None) };
         let exact = scan_block_exactly(task, whole.clone(), 0, &control);
-        assert_eq!(scan_block_from(task, whole, start, &control), exact, "{text}");
+        assert_eq!(scan_block_from(task, whole, start, &control).unwrap(), exact.unwrap(), "{text}");
+        assert_eq!(compare_every_point(task, &control).as_ref(), Ok(&blocks), "{text}");
         blocks
     }
 }

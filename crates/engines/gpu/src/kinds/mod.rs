@@ -1,13 +1,13 @@
 //! Hands a task to the kernel of its kind. A kind without a kernel has no line here.
 
 use arithmetic::control::Control;
-use compute::engine::{resume_scan, with_scan_checkpoints};
+use compute::engine::with_scan_checkpoints;
 use evaluator::scan::ScanProgress;
 use expression::{Scan, Sieving};
 use job::{outcome::Outcome, task::Task};
 use wire::domain::Engine;
 
-use crate::{GpuAccelerator, GpuEngine, GpuError, KernelFamily, digit_extraction, scan};
+use crate::{GpuEngine, GpuError, KernelFamily, digit_extraction, scan};
 
 impl KernelFamily {
     /// Returns `None` if no kernel has a part in tasks of this kind.
@@ -50,9 +50,11 @@ pub(crate) fn run(
 ) -> Result<Outcome, GpuError> {
     match task {
         Task::HexTerms(terms) => Ok(Outcome::HexSum(digit_extraction::sum(engine, terms, control)?)),
-        Task::Range(range) => Ok(Outcome::Range(scan::answer_range(engine, range, control)?)),
-        Task::Scan(scan) => resume_scan(scan, resumed, &GpuAccelerator::new(engine, control), save, control)
-            .map(Outcome::Scan),
+        Task::Range(range) => {
+            let outcome = Outcome::Range(scan::answer_range(engine, range, control)?);
+            Ok(if engine.bit_flip { outcome.falsified() } else { outcome })
+        }
+        Task::Scan(scan) => scan::resume_scan(engine, scan, resumed, save, control).map(Outcome::Scan),
         _ => Err(GpuError::NoKernel),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -27,8 +27,6 @@ use crate::{GpuEngine, fault::GpuError, gentle::Stopwatch};
 const SETTLED_PER_DEFERRED_MIN: u64 = 3;
 /// A task goes on until this many points are deferred, whatever their share. Its first points are often unusual.
 const DEFERRED_POINTS_GRACE: u64 = 1 << 16;
-/// What the bit-flip drill adds to the checksum of each run.
-const DRILL_ERROR: u128 = 1 << 20;
 
 /// The GPU as the accelerator of one task.
 #[derive(Debug)]
@@ -40,6 +38,7 @@ pub struct GpuAccelerator<'a> {
     returned: AtomicU64,
     /// The form of the next runs, once it is known.
     form: Mutex<Option<RunForm>>,
+    contradicted: OnceLock<PointRun>,
 }
 
 impl<'a> GpuAccelerator<'a> {
@@ -51,6 +50,7 @@ impl<'a> GpuAccelerator<'a> {
             deferred: AtomicU64::new(0),
             returned: AtomicU64::new(0),
             form: Mutex::new(None),
+            contradicted: OnceLock::new(),
         }
     }
 
@@ -94,12 +94,14 @@ impl<'a> GpuAccelerator<'a> {
     }
 
     /// Has the CPU repeat the run with the first counterexample, that with the first of rare hits, and random ones.
+    /// `repeat` dispatches the batch again. A card that is right only then is faulty.
     fn check(
         &self,
         runs: &[PointRun],
         reports: &[PointRunReport],
         elapsed: Duration,
         on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+        repeat: &dyn Fn() -> Result<Vec<PointRunReport>, GpuError>,
     ) -> Result<(), GpuError> {
         let confirm = |index: usize| {
             let found = &reports[index];
@@ -110,7 +112,12 @@ impl<'a> GpuAccelerator<'a> {
             if *found == expected {
                 return Ok(());
             }
-            Err(mismatch(&self.engine.device, difference(&runs[index], found, &expected)))
+            let difference = difference(&runs[index], found, &expected);
+            if repeat()?[index] == expected {
+                return Err(mismatch(&self.engine.device, difference));
+            }
+            self.contradicted.get_or_init(|| runs[index].clone());
+            Err(self.engine.blame(difference))
         };
         let are_hits_rare = reports.iter().map(hits).sum::<u64>() <= reports.len() as u64;
         let first_hit = reports.iter().position(|report| hits(report) > 0).filter(|_| are_hits_rare);
@@ -163,7 +170,7 @@ impl Accelerator for GpuAccelerator<'_> {
         let start = Stopwatch::start();
         let dispatched = dispatch(&self.engine.device, &kernel, runs, size, Some(self.control))?;
         let elapsed = start.elapsed();
-        let mut reports = dispatched.reports;
+        let reports = dispatched.reports;
         kernel.sizing().record(DispatchMeasures {
             points: points_of(runs),
             elapsed,
@@ -173,16 +180,10 @@ impl Accelerator for GpuAccelerator<'_> {
             costs: dispatched.costs,
         });
         self.returned.fetch_add(dispatched.costs.returned_pieces, Ordering::Relaxed);
-        self.check(runs, &reports, elapsed, on_cpu)?;
+        let repeat = || Ok(dispatch(&self.engine.device, &kernel, runs, size, Some(self.control))?.reports);
+        self.check(runs, &reports, elapsed, on_cpu, &repeat)?;
         self.count(runs, &reports);
         self.note_rows(runs);
-        if self.engine.bit_flip {
-            for report in &mut reports {
-                if let PointRunReport::Settled(totals) = report {
-                    totals.checksum = totals.checksum.wrapping_add(DRILL_ERROR);
-                }
-            }
-        }
         Ok(reports)
     }
 
@@ -213,12 +214,24 @@ impl Accelerator for GpuAccelerator<'_> {
         Ok(())
     }
 
+    fn contradicted_run(&self) -> Option<PointRun> {
+        self.contradicted.get().cloned()
+    }
+
     fn allow_cpu(&self) -> Result<(), GpuError> {
         Err(GpuError::NoKernel)
     }
 }
 
 impl GpuEngine {
+    /// Decides whether a wrong result is the card's fault, which ends its service, or that of one statement's code.
+    pub(crate) fn blame(&self, difference: String) -> GpuError {
+        if self.still_computes_ranges() {
+            return GpuError::Differs { device: self.device_name().to_owned(), difference, place: None };
+        }
+        mismatch(&self.device, difference)
+    }
+
     /// Returns the kernel's own reports on `runs`, which the CPU has not checked. For known answers and tests.
     ///
     /// # Errors

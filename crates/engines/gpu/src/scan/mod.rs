@@ -45,16 +45,20 @@ mod layout;
 mod primes;
 mod sieve;
 mod sizing;
+mod task;
 
 use arithmetic::control::Control;
 use evaluator::scan;
 use job::expressions::{RangeAnswer, RangeTask};
 
-pub(crate) use self::cache::{KERNEL_NAME, ScanKernels};
 pub use self::{
     accelerator::GpuAccelerator,
     generate::{LaneSchedule, ScanShader},
     layout::RunForm,
+};
+pub(crate) use self::{
+    cache::{KERNEL_NAME, ScanKernels},
+    task::{DifferingStatements, resume_scan},
 };
 use crate::{GpuEngine, fault::GpuError};
 

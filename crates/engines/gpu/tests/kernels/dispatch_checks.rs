@@ -117,6 +117,20 @@ fn a_false_rare_hit_is_refuted_by_the_cpu() {
 }
 
 #[test]
+fn a_fault_in_one_statement_sends_it_to_the_cores_and_leaves_the_card_in_service() {
+    // The known answers have no hits. The fourth word of a report is its checksum.
+    let where_there_are_hits = |words: &mut [u32]| words[3] ^= u32::from(words[2] > 0);
+    let task = Task::Scan(whole_task("find n in 1..=16000: n % 77777 == 1"));
+    for (_, engine) in drilled(DeviceDrill::WrongOutput(where_there_are_hits)) {
+        let error = run(&engine, &task).expect_err("the checksum is wrong");
+        assert!(matches!(error, GpuError::Differs { place: None, .. }), "{error}");
+        assert!(engine.in_service());
+        assert_eq!(run(&engine, &task), Err(GpuError::NoKernel));
+        assert_eq!(true_range(&engine), Ok(()));
+    }
+}
+
+#[test]
 fn a_sample_finds_wrong_sums_and_residues() {
     let in_each_sum = |words: &mut [u32]| words.iter_mut().step_by(8).for_each(|word| *word ^= 1);
     let in_each_residue = |words: &mut [u32]| words.iter_mut().step_by(2).for_each(|word| *word ^= 1);

@@ -50,8 +50,8 @@ fn checked_counts(engine: &GpuEngine, task: &ScanTask, expected: &[ScannedBlock]
     let context = format!("{}: {}", engine.variant(), task.statement.text());
     match scan::scan_task(task, ScanProgress::default(), &accelerator, &mut |_| {}, &control) {
         Ok(blocks) => assert_eq!(blocks, expected, "{context}"),
-        Err(GpuError::NoKernel) => return None,
-        Err(error) => panic!("{context}: {error}"),
+        Err(scan::ScanError::Stopped(GpuError::NoKernel)) => return None,
+        Err(error) => panic!("{context}: {error:?}"),
     }
     Some((accelerator.settled_points(), accelerator.deferred_points()))
 }

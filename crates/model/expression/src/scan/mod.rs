@@ -237,13 +237,16 @@ impl Scan {
         !self.header.variables.iter().any(|variable| is_unordered(&variable.values))
     }
 
+    /// Returns whether points depend on earlier ones, or terms must be combined in order.
+    #[must_use]
+    pub fn is_ordered(&self) -> bool {
+        self.header.recurrence.is_some() || self.running.is_some() || self.has_fractions
+    }
+
     /// Returns whether the points may be evaluated in any order, and their results combined in any order.
     #[must_use]
     pub fn is_pointwise(&self) -> bool {
-        self.header.recurrence.is_none()
-            && self.running.is_none()
-            && !self.has_fractions
-            && self.is_ascending()
+        !self.is_ordered() && self.is_ascending()
     }
 
     /// Returns whether each position is a point that the header reaches.
@@ -288,6 +291,17 @@ impl Scan {
             position /= length;
         }
         point
+    }
+
+    /// The inverse of [`Scan::point_at`]. Returns `None` if the point is not in the box.
+    #[must_use]
+    pub fn position_of(&self, point: &[i128]) -> Option<u128> {
+        let leading = point.get(..self.box_sides.len())?;
+        self.box_sides.iter().zip(leading).try_fold(0_u128, |position, (side, value)| {
+            let length = side.end().abs_diff(*side.start()).checked_add(1)?;
+            let offset = side.contains(value).then(|| value.abs_diff(*side.start()))?;
+            position.checked_mul(length)?.checked_add(offset)
+        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Adds to `coordinator check` how the workers will compute the statements of a job.
 
-use std::fmt::Write as _;
+use std::{borrow::Cow, fmt::Write as _};
 
 use job::{
     expressions::{ExpressionPlan, Expressions, StatementForecast},
@@ -8,8 +8,9 @@ use job::{
 };
 use serde_json::json;
 use wire::thousands::counted;
+use worker::alone::spot_check::comparison::uncompared_points;
 
-use super::traits::{JobForecast, LocalChecks};
+use super::traits::{JobForecast, JobWarning, LocalChecks};
 
 /// The number of statements that a check describes.
 const STATEMENTS_SHOWN_MAX: usize = 10;
@@ -26,5 +27,15 @@ impl LocalChecks for Expressions {
             let _ = writeln!(text, "and {}", counted(others, "further expression"));
         }
         Some(JobForecast { text, json_key: "statements", json: json!(statements) })
+    }
+
+    fn computed_warnings(&self, plan: &Plan) -> Vec<JobWarning> {
+        let statements = plan.task_list::<ExpressionPlan>().into_iter().flat_map(ExpressionPlan::statements);
+        let warning = |(number, statement): (u32, Cow<'_, str>)| {
+            let message =
+                format!("expression {number} gets no second opinion {}", uncompared_points(&statement)?);
+            Some(JobWarning { kind: "not_compared", message })
+        };
+        (1..).zip(statements.take(STATEMENTS_SHOWN_MAX)).filter_map(warning).collect()
     }
 }

@@ -36,6 +36,11 @@ pub(crate) trait LocalChecks {
         Vec::new()
     }
 
+    /// Returns the warnings for which this machine must compute a little. Only `coordinator check` waits for them.
+    fn computed_warnings(&self, _plan: &Plan) -> Vec<JobWarning> {
+        Vec::new()
+    }
+
     /// Returns whether a job can ask for only the beginning of its file. Only then is it asked for a
     /// [`LocalChecks::memory_shortage`].
     fn can_be_shortened(&self) -> bool {

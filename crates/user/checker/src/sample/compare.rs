@@ -5,7 +5,7 @@ use job::plan::Plan;
 use worker::alone::spot_check::{self, AuditFault, Cancelled, Control};
 
 use super::draw::{ClaimExtent, Draw, TaskClaim};
-use crate::recheck::{Recheck, WRONG_PARTY, progress_bar};
+use crate::recheck::{Recheck, WRONG_PARTY, defect, progress_bar};
 
 /// # Errors
 /// [`CommandError::Unproven`] if the certificate is wrong at a drawn place, and [`CommandError::Unchecked`] if
@@ -40,6 +40,9 @@ pub(crate) fn compare(
                     .check(control)
                     .map_err(|error: Cancelled| CommandError::Unchecked(error.to_string()))?
                 {
+                    if let AuditFault::Differs(difference) = &fault {
+                        return Err(defect(*index, difference));
+                    }
                     let reason = format!("{} when computed here: {WRONG_PARTY}", wrong(*index, &fault));
                     return Err(CommandError::Unproven(reason));
                 }

@@ -15,7 +15,9 @@ use wire::{
     thousands::{counted, with_commas},
 };
 
-use super::{CertificateCheck, Compared, OutputFiles, ProvenAssessment, SampleReport, VersionChanges};
+use super::{
+    CertificateCheck, Compared, OutputFiles, PlainReport, ProvenAssessment, SampleReport, VersionChanges,
+};
 
 /// The maximum number of workers listed individually.
 const WORKERS_SHOWN_MAX: usize = 50;
@@ -53,6 +55,7 @@ impl CertificateCheck {
             "rechecked_tasks": self.rechecked.as_ref().map(|rechecked| rechecked.tasks),
             "newer_answers": self.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(VersionChanges::to_json),
             "sample": self.sample.as_ref().map(SampleReport::to_json),
+            "plain": self.plain.as_ref().map(PlainReport::to_json),
             "assumes": assumptions(self),
             "does_not_prove": self.limits(),
         });
@@ -107,7 +110,7 @@ impl CertificateCheck {
         }
         let file = self.file.display();
         let is_repeatable = self.findings.accepted > 0 && !self.is_screening;
-        if self.rechecked.is_none() && self.sample.is_none() && is_repeatable {
+        if self.rechecked.is_none() && self.sample.is_none() && self.plain.is_none() && is_repeatable {
             let _ = writeln!(
                 text,
                 "to test it without trusting any key: coordinator verify {file} --recheck --sample {SUGGESTED_SAMPLE_SIZE}"
@@ -139,7 +142,13 @@ fn not_proven(verified: &CertificateCheck) -> Vec<String> {
     });
     let unchecked_drops = (verified.findings.unchecked_drops > 0)
         .then(|| "that the dropped tasks were not needed: the certificate holds no outcomes".to_owned());
-    uncompared.into_iter().chain(unchecked_drops).chain(verified.limits().map(str::to_owned)).collect()
+    let unanswered = verified.plain.as_ref().and_then(PlainReport::omission);
+    uncompared
+        .into_iter()
+        .chain(unchecked_drops)
+        .chain(unanswered)
+        .chain(verified.limits().map(str::to_owned))
+        .collect()
 }
 
 fn assessment_to_json(proven: &ProvenAssessment) -> serde_json::Value {
@@ -231,7 +240,15 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
         let plural = if rechecked.tasks == 1 { "" } else { "s" };
         sentences.push(format!("computed again on this machine, {count} gave the same digest{plural}"));
         sentences.extend(rechecked.version_changes.as_ref().map(VersionChanges::sentence));
+        if rechecked.has_reference {
+            sentences.push(
+                "the reference evaluator found no difference at random points, as far as they are not too costly for \
+                 it; --plain compares whole statements"
+                    .to_owned(),
+            );
+        }
     }
+    sentences.extend(verified.plain.as_ref().map(PlainReport::sentence));
     sentences
 }
 

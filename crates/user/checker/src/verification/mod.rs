@@ -6,6 +6,7 @@ mod explanation;
 mod extraction;
 mod history;
 mod outcomes;
+mod plain;
 mod value;
 
 use std::{
@@ -29,6 +30,7 @@ use self::{
     assessment::{ProvenAssessment, StageComparison},
     history::VersionChanges,
     outcomes::OutcomePass,
+    plain::PlainReport,
 };
 use crate::{
     comparison::Compared,
@@ -66,6 +68,8 @@ pub enum RecheckScope {
     All,
     /// `size` random blocks or tasks. Without a seed, the operating system supplies one.
     Sample { size: NonZeroU32, seed: Option<u64> },
+    /// Every statement of a job of expressions, by the reference evaluator alone.
+    Plain,
 }
 
 /// The result of a successful verification.
@@ -87,6 +91,8 @@ pub struct CertificateCheck {
     rechecked: Option<Rechecked>,
     /// Present with `--sample`.
     sample: Option<SampleReport>,
+    /// Present with `--plain`.
+    plain: Option<PlainReport>,
     /// A value file next to the certificate that was not compared.
     uncompared_value: Option<PathBuf>,
 }
@@ -104,8 +110,17 @@ enum OutputFiles {
 /// The result of recomputing the accepted tasks.
 struct Rechecked {
     tasks: u64,
+    /// Whether random points of the tasks were compared with the reference evaluator.
+    has_reference: bool,
     /// Present if the tasks use an older version of answers.
     version_changes: Option<VersionChanges>,
+}
+
+impl Rechecked {
+    fn of(plan: &Plan, tasks: u64) -> Self {
+        let has_reference = plain::statements_of(plan).is_ok() && plan.answer_version().has_scans();
+        Self { tasks, has_reference, version_changes: None }
+    }
 }
 
 impl CertificateCheck {
@@ -132,6 +147,9 @@ impl CertificateCheck {
             reader.finish().map_err(to_error)?;
             return Err(CommandError::Unchecked(NOT_REPEATABLE.to_owned()));
         }
+        if options.recheck == Some(RecheckScope::Plain) {
+            plain::statements_of(&plan)?;
+        }
         let mut pieces = data::read(&options.data, reader.spec(), &plan)?;
         if options.recheck.is_some() {
             data::require_all(reader.spec(), &plan, &mut pieces)?;
@@ -149,10 +167,11 @@ impl CertificateCheck {
             Some(RecheckScope::Sample { size, seed }) => {
                 Some(Draw::new(size.get(), seed.map_or_else(random_seed, Ok)?, &reader))
             }
-            Some(RecheckScope::All) | None => None,
+            Some(RecheckScope::All | RecheckScope::Plain) | None => None,
         };
-        let mut pass =
-            OutcomePass { reader, draw, outputs: OutputComparison::of(&plan, outputs_folder(options)) };
+        let outputs = OutputComparison::of(&plan, outputs_folder(options));
+        let value = (options.recheck == Some(RecheckScope::Plain)).then(Vec::new);
+        let mut pass = OutcomePass { reader, draw, outputs, value };
         let mut assembler = ResultAssembler::new(&plan);
         let assessment =
             assessment::read(&mut pass, &mut assembler, options.data.first().cloned()).map_err(to_error)?;
@@ -172,7 +191,7 @@ impl CertificateCheck {
         };
         let reading = value::assemble(&mut pass, &mut assembler, &mut io::sink());
         let reading = reading.map_err(|error| compare_error(error, &options.file))?;
-        let OutcomePass { reader, mut draw, outputs } = pass;
+        let OutcomePass { reader, mut draw, outputs, value } = pass;
         if let Some(draw) = &mut draw {
             draw.finish(&reader);
         }
@@ -204,12 +223,12 @@ impl CertificateCheck {
                 is_seed_given,
                 findings.tasks - findings.accepted - findings.superfluous,
             );
-            rechecked =
-                report.is_complete().then_some(Rechecked { tasks: findings.accepted, version_changes: None });
+            rechecked = report.is_complete().then(|| Rechecked::of(&plan, findings.accepted));
             sample = Some(report);
         } else if rechecks_all {
             rechecked = Some(recheck(&plan, &Recheck::of(&plan, pieces)?, &tasks, options.is_quiet)?);
         }
+        let plain = value.map(|value| plain::compare(&plan, &value, options.is_quiet)).transpose()?;
         let uncompared_value =
             sibling_value_file(&options.file).filter(|_| compared.is_none() && assessment.is_none());
         let file = options.file.clone();
@@ -226,6 +245,7 @@ impl CertificateCheck {
             output_files,
             rechecked,
             sample,
+            plain,
             uncompared_value,
         })
     }
@@ -285,7 +305,7 @@ fn recheck(
     tasks: &[(u64, Digest)],
     is_quiet: bool,
 ) -> Result<Rechecked, CommandError> {
-    let mut rechecked = Rechecked { tasks: tasks.len() as u64, version_changes: None };
+    let mut rechecked = Rechecked::of(plan, tasks.len() as u64);
     let bar = progress_bar(tasks.len() as u64, "tasks", is_quiet);
     let abandon = |_: &CommandError| bar.abandon();
     for (index, accepted) in tasks {

@@ -14,6 +14,8 @@ pub(super) struct OutcomePass<R> {
     pub(super) reader: CertificateReader<R>,
     pub(super) draw: Option<Draw>,
     pub(super) outputs: Option<OutputComparison>,
+    /// A copy of the value so far, if one is wanted.
+    pub(super) value: Option<Vec<u8>>,
 }
 
 impl<R: Read> OutcomePass<R> {

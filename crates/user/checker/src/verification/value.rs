@@ -126,10 +126,32 @@ pub(super) fn assemble<R: Read>(
         assembler.push_unread_value();
     }
     while let Some((_, outcome)) = pass.next_outcome().map_err(CompareError::Certificate)? {
+        let absent = pass.reader.skip_absent();
+        let out = &mut Copying { out, copy: &mut pass.value };
         assembler.push(outcome.as_ref(), out)?;
-        assembler.skip(pass.reader.skip_absent(), out)?;
+        assembler.skip(absent, out)?;
     }
-    Ok(assembler.reading(out)?)
+    Ok(assembler.reading(&mut Copying { out, copy: &mut pass.value })?)
+}
+
+/// Writes to `out`, and to `copy` if there is one.
+struct Copying<'w, W> {
+    out: &'w mut W,
+    copy: &'w mut Option<Vec<u8>>,
+}
+
+impl<W: Write> Write for Copying<'_, W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let count = self.out.write(bytes)?;
+        if let Some(copy) = self.copy {
+            copy.extend_from_slice(&bytes[..count]);
+        }
+        Ok(count)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
 }
 
 /// Compares the bytes written to it with the content of a file. The file of a text may have a byte-order mark,

@@ -207,7 +207,11 @@ impl ChannelWork {
 /// Returns the card's first failure if it has one, because a later error may not name the cause.
 fn checked(result: Result<CardReply, GpuError>) -> Result<CardReply, GpuError> {
     card().check()?;
-    result.or_else(|error| if error.ends_service() { Err(error) } else { Ok(CardReply::Declined) })
+    result.or_else(|error| match error {
+        GpuError::Differs { place: Some(place), .. } => Ok(CardReply::Differs(place)),
+        error if error.ends_service() => Err(error),
+        _ => Ok(CardReply::Declined),
+    })
 }
 
 fn compute(

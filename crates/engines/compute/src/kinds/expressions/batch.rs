@@ -5,14 +5,18 @@ use arithmetic::{
     control::{Cancelled, Control},
     parallel::note_helpers,
 };
-use evaluator::expression::{self, AnswerRules, IntegerAnswers};
+use evaluator::{
+    comparison::{compare_line, compare_lines},
+    expression::{self, AnswerRules, IntegerAnswers},
+};
 use job::{
-    expressions::{Answer, Batch},
+    expressions::{Answer, Batch, ComparedPlace, Difference},
     outcome::Outcome,
 };
 use rayon::prelude::*;
 use wire::formula::Formula;
 
+use super::difference::repeated;
 use crate::kinds::{
     AuditAbort, AuditFault, Challenge, Strength,
     rng::ChallengeRng,
@@ -24,7 +28,23 @@ const SAMPLE_SIZE: u64 = 8;
 
 impl ComputeKind for Batch {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
-        Ok(Outcome::Answers(answers(self, control)?))
+        let BatchAnswers { answers, slow } = answers(self, control)?;
+        match compare_lines(self, &answers, slow, control) {
+            None => Ok(Outcome::Answers(answers)),
+            Some(difference) => Err(repeated(self, difference, control)),
+        }
+    }
+
+    fn compare_at(&self, place: &ComparedPlace, control: &Control) -> Result<Option<Difference>, Cancelled> {
+        let index = place.part as usize;
+        let Some(text) = self.expressions.iter().nth(index) else { return Ok(None) };
+        let answer = match IntegerAnswers::default().answer(text) {
+            Some(answer) => answer,
+            None => expression::answer_knowing(text, rules(self), &self.known, control)?,
+        };
+        let difference = compare_line(self, index, &answer, control);
+        // A cancelled reference has found nothing.
+        control.check().map(|()| difference)
     }
 
     fn is_auditable(&self, _formula: Formula) -> bool {
@@ -69,9 +89,15 @@ fn rules(batch: &Batch) -> AnswerRules {
     AnswerRules { agree_digits: batch.agree_digits, answers: batch.answers, work: batch.work }
 }
 
+struct BatchAnswers {
+    answers: Vec<Answer>,
+    /// The indices of the expressions that have not taken the fast path.
+    slow: Vec<usize>,
+}
+
 /// Evaluates a batch. Checks on small integers cost less than a handoff to another thread, so they run first,
 /// on the calling thread. The remaining expressions run in parallel.
-fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
+fn answers(batch: &Batch, control: &Control) -> Result<BatchAnswers, Cancelled> {
     control.check()?;
     let rules = rules(batch);
     let expressions = &batch.expressions;
@@ -85,7 +111,8 @@ fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
         .collect();
     if remaining.is_empty() {
         // Unlike `flatten`, this collects in place.
-        return Ok(fast_answers.into_iter().map_while(std::convert::identity).collect());
+        let answers = fast_answers.into_iter().map_while(std::convert::identity).collect();
+        return Ok(BatchAnswers { answers, slow: Vec::new() });
     }
     let slow_answers: Result<Vec<Answer>, Cancelled> = remaining
         .into_par_iter()
@@ -93,5 +120,8 @@ fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
         .map(|text| expression::answer_knowing(text, rules, &batch.known, control))
         .collect();
     let mut slow_answers = slow_answers?.into_iter();
-    Ok(fast_answers.into_iter().filter_map(|answer| answer.or_else(|| slow_answers.next())).collect())
+    let slow = (0..fast_answers.len()).filter(|index| fast_answers[*index].is_none()).collect();
+    let answers =
+        fast_answers.into_iter().filter_map(|answer| answer.or_else(|| slow_answers.next())).collect();
+    Ok(BatchAnswers { answers, slow })
 }

@@ -2,11 +2,13 @@
 //! evaluates them, and an audit recomputes a sample.
 
 mod batch;
+mod difference;
 mod range;
 mod scan;
 mod scan_checkpoint;
 mod scan_claim;
 
+pub(crate) use difference::repeated;
 pub use scan::{resume_scan, run_scan, with_scan_checkpoints};
 
 /// The memory limit for evaluating one expression or one value of a range. It covers numbers of up to

@@ -5,16 +5,17 @@
 
 use std::sync::Arc;
 
-use arithmetic::control::Control;
-use evaluator::scan::{Accelerator, CpuOnly, ScanProgress, scan_task};
+use arithmetic::control::{Cancelled, Control};
+use evaluator::scan::{Accelerator, CpuOnly, ScanError, ScanProgress, compare_at, scan_task};
 use expression::{Goal, Scan};
 use job::{
-    expressions::{BlockEnd, ScanTask, ScannedBlocks, ShapeFault},
+    expressions::{BlockEnd, ComparedPlace, Difference, ScanTask, ScannedBlocks, ShapeFault},
     outcome::Outcome,
 };
 use wire::{domain::Engine, formula::Formula};
 
 use super::{
+    difference::repeated,
     scan_checkpoint::ScanCheckpoints,
     scan_claim::{ClaimedBlock, claimed_blocks},
 };
@@ -34,13 +35,13 @@ const AUDITED_HITS_MAX: usize = 32;
 /// from those of that engine, and adds to them.
 ///
 /// # Errors
-/// Fails if the task is cancelled, or the accelerator fails. A failed accelerator's checkpoints are removed.
+/// As for [`resume_scan`]. The checkpoints are then removed, unless the task is cancelled.
 pub fn run_scan<A: Accelerator>(
     task: &ScanTask,
     accelerator: &A,
     engine: Engine,
     control: &Control,
-) -> Result<ScannedBlocks, A::Error> {
+) -> Result<ScannedBlocks, ScanError<A::Error>> {
     with_scan_checkpoints(task, engine, control, |resumed, save| {
         resume_scan(task, resumed, accelerator, save, control)
     })
@@ -49,16 +50,16 @@ pub fn run_scan<A: Accelerator>(
 /// Computes the rest of a scan task, and calls `save` wherever it could resume.
 ///
 /// # Errors
-/// Fails if the task is cancelled, or the accelerator fails.
+/// Fails if the task is cancelled, if the accelerator fails, or if the reference evaluator differs.
 pub fn resume_scan<A: Accelerator>(
     task: &ScanTask,
     resumed: ScanProgress,
     accelerator: &A,
     save: &mut dyn FnMut(&ScanProgress),
     control: &Control,
-) -> Result<ScannedBlocks, A::Error> {
+) -> Result<ScannedBlocks, ScanError<A::Error>> {
     let blocks = scan_task(task, resumed, accelerator, save, control)?;
-    accelerator.finish().map(|()| ScannedBlocks(blocks))
+    accelerator.finish().map(|()| ScannedBlocks(blocks)).map_err(ScanError::Stopped)
 }
 
 /// Keeps the checkpoints of [`run_scan`] for a `scan` that may call [`resume_scan`] in another process.
@@ -91,7 +92,15 @@ impl ComputeKind for ScanTask {
         if self.checked_scan().is_none() {
             return Err(EngineError::Impossible(ShapeFault::Unplanned.into()));
         }
-        Ok(Outcome::Scan(run_scan(self, &CpuOnly, Engine::Cpu, control)?))
+        match run_scan(self, &CpuOnly, Engine::Cpu, control) {
+            Ok(blocks) => Ok(Outcome::Scan(blocks)),
+            Err(ScanError::Stopped(cancelled)) => Err(cancelled.into()),
+            Err(ScanError::Differs(difference)) => Err(repeated(self, *difference, control)),
+        }
+    }
+
+    fn compare_at(&self, place: &ComparedPlace, control: &Control) -> Result<Option<Difference>, Cancelled> {
+        compare_at(self, place, control)
     }
 
     fn is_auditable(&self, _formula: Formula) -> bool {

@@ -8,8 +8,8 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use arithmetic::control::Control;
-use evaluator::scan::{BlockStart, scan_block, scan_block_from};
+use arithmetic::control::{Cancelled, Control};
+use evaluator::scan::{BlockStart, ScanError, scan_block, scan_block_from};
 use expression::Scan;
 use job::expressions::{BlockEnd, CarriedValue, Point, ScanTask, ScannedBlock, ScannedBlocks, point_names};
 use wire::thousands::counted;
@@ -63,7 +63,10 @@ impl ClaimedBlock {
             return Ok(None);
         }
         let start = BlockStart { earlier_hits: self.earlier_hits, carried: &self.carried };
-        let computed = scan_block_from(&self.task, self.positions.clone(), start, control)?;
+        let computed = match scan_block_from(&self.task, self.positions.clone(), start, control) {
+            Ok(computed) => computed,
+            Err(error) => return stopped(error),
+        };
         self.is_confirmed.store(computed == self.claimed, Ordering::Relaxed);
         Ok((computed != self.claimed).then(|| self.fault(&computed)))
     }
@@ -88,10 +91,13 @@ impl ClaimedBlock {
         control: &Control,
     ) -> SpotFinding {
         if self.scan().carried_count() == 0
-            && let Some(position) = position_of(self.scan(), point)
-            && confirms(&scan_block(&self.task, position..=position, 0, control)?)
+            && let Some(position) = self.scan().position_of(point)
         {
-            return Ok(None);
+            match scan_block(&self.task, position..=position, 0, control) {
+                Ok(alone) if confirms(&alone) => return Ok(None),
+                Ok(_) => {}
+                Err(error) => return stopped(error),
+            }
         }
         self.check(control)
     }
@@ -140,12 +146,9 @@ impl ClaimedBlock {
     }
 }
 
-/// The inverse of [`Scan::point_at`]. Returns `None` if the point is not in the box.
-fn position_of(scan: &Scan, point: &Point) -> Option<u128> {
-    let leading = point.get(..scan.box_sides.len())?;
-    scan.box_sides.iter().zip(leading).try_fold(0_u128, |position, (side, value)| {
-        let length = side.end().abs_diff(*side.start()).checked_add(1)?;
-        let offset = side.contains(value).then(|| value.abs_diff(*side.start()))?;
-        position.checked_mul(length)?.checked_add(offset)
-    })
+fn stopped(error: ScanError<Cancelled>) -> SpotFinding {
+    match error {
+        ScanError::Stopped(cancelled) => Err(cancelled),
+        ScanError::Differs(difference) => Ok(Some(AuditFault::Differs(difference))),
+    }
 }

@@ -11,7 +11,7 @@ use super::Point;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
     pub place: ComparedPlace,
-    /// Such as `n = 12`.
+    /// Such as `n = 12`, or in a batch the expression in backticks.
     pub point: String,
     /// What the fast pass gives there, such as `true`.
     pub fast: String,
@@ -22,7 +22,19 @@ pub struct Difference {
 /// All that a worker needs, beside the task, to repeat a comparison.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComparedPlace {
+    /// In a batch, the index of the expression. In a scan, 0 stands for the statement itself, 1 for a filter alone, and
+    /// 2 + i for the terms of running sum i.
+    pub part: u32,
     pub point: Point,
+    /// The points that a routine has evaluated together with `point`, if the result does not depend on any before them.
+    pub run: Option<ComparedRun>,
+}
+
+/// Consecutive values of the last variable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ComparedRun {
+    pub first: i128,
+    pub length: u32,
 }
 
 impl fmt::Display for Difference {

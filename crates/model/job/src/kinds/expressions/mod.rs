@@ -57,7 +57,7 @@ pub use answer::{Answer, Checksum};
 pub(crate) use answer::{decode_all_true, encode_all_true};
 pub use batch::Batch;
 pub use coverage::{AnswerNote, Coverage, HeaderCoverage};
-pub use difference::{ComparedPlace, Difference};
+pub use difference::{ComparedPlace, ComparedRun, Difference};
 pub use forecast::StatementForecast;
 pub use history::{RangeAnswer, RangeBody, RangeTask};
 pub use inline::InlineChecks;

@@ -1,6 +1,6 @@
 //! Builds the tasks of an `expressions` job that follow from its text alone.
 
-use std::{ops::Range, sync::Arc};
+use std::{borrow::Cow, ops::Range, sync::Arc};
 
 use wire::{job_work::JobSubject, limits::ATTACHED_FILE_BYTES_MAX, load::WorkAmount};
 
@@ -76,6 +76,16 @@ impl ExpressionPlan {
             return Err(faults.into_errors(&text, path));
         }
         Ok(Self { work: work.clone(), split: Arc::new(split) })
+    }
+
+    /// Returns each expression with the definitions that it uses.
+    pub fn statements(&self) -> impl Iterator<Item = Cow<'_, str>> {
+        self.split.units.iter().flat_map(|unit| self.split.completed(unit)).map(|line| line.statement)
+    }
+
+    #[must_use]
+    pub fn statement_count(&self) -> u64 {
+        self.split.expressions().into()
     }
 
     fn locate(&self, index: u64) -> Option<TaskLocation<'_>> {
@@ -162,10 +172,13 @@ impl TaskList for ExpressionPlan {
             Some((end, _)) => format!("{}…", &text[..end]),
             None => text.to_owned(),
         };
-        let lines = self.split.units.iter().flat_map(|unit| self.split.completed(unit));
         JobSubject {
-            statements: lines.take(STATEMENTS_SHOWN_MAX).map(|line| shown(&line.statement)).collect(),
-            statement_count: self.split.expressions().into(),
+            statements: self
+                .statements()
+                .take(STATEMENTS_SHOWN_MAX)
+                .map(|statement| shown(&statement))
+                .collect(),
+            statement_count: self.statement_count(),
             decimals: None,
         }
     }

@@ -1,0 +1,161 @@
+//! Watches random points while a routine runs on the CPU, and compares what it has found for them.
+
+use std::{
+    sync::atomic::Ordering,
+    time::{Duration, Instant},
+};
+
+use arithmetic::control::Cancelled;
+use job::expressions::ComparedRun;
+use reference::Value;
+
+use super::{
+    allowance::{self, POINT_UNITS_MAX, random_below, random_index},
+    running::SumsAt,
+    subject::{Contribution, FastPoint, Subject},
+    task::{Choice, ChunkBudget},
+};
+use crate::{
+    lanes::{LaneCode, LaneRequest, LaneResult, SeenPoint},
+    routine::PointRun,
+};
+
+/// One point is watched for so much time that can be spent. It shows up to three points.
+const WATCHED_POINT_NS: u64 = 4_000;
+const WATCHED_POINTS_MAX: u64 = 128;
+/// The first point of a chunk is one in so many of the watched ones, and so is the last.
+const END_RARITY: u64 = 8;
+/// The longest time for all points of a chunk on which a card and the CPU differ.
+const THOROUGH_TIME_MAX: Duration = Duration::from_secs(2);
+
+impl Subject {
+    /// Runs `code`, and compares some of the points that it settles.
+    pub(crate) fn run_lanes(
+        &self,
+        code: &LaneCode,
+        runs: &[PointRun],
+        request: LaneRequest<'_>,
+    ) -> Result<LaneResult, Cancelled> {
+        let points: u32 = runs.iter().map(|run| run.length).sum();
+        let mut budget = None;
+        let watched = match self.comparison.choice() {
+            Choice::Random => {
+                budget = self.comparison.chunk_budget().filter(|_| points > 0);
+                budget.map_or_else(Vec::new, |budget| draw(points, budget))
+            }
+            Choice::Every => (0..points).collect(),
+            Choice::At(_) => {
+                self.repeated_point().and_then(|point| index_of(runs, point)).into_iter().collect()
+            }
+        };
+        let LaneRequest { inputs, hits_wanted, terms, .. } = request;
+        let request = LaneRequest { inputs, hits_wanted, terms, watched: &watched };
+        let mut result = code.run_with(runs, request, &self.comparison.control)?;
+        if watched.is_empty() {
+            return Ok(result);
+        }
+        let mut seen = std::mem::take(&mut result.seen);
+        let has_lane = |index: &u32| {
+            seen.binary_search_by_key(index, |point| point.index).is_ok()
+                || result.set_aside.binary_search(index).is_ok()
+        };
+        // A sieve has rejected these.
+        let rejected: Vec<u32> = watched.iter().copied().filter(|index| !has_lane(index)).collect();
+        seen.extend(rejected.into_iter().map(|index| SeenPoint { index, ..SeenPoint::default() }));
+        if self.comparison.is_repeated() {
+            seen.retain(|point| point.index == watched[0]);
+        }
+        let began = Instant::now();
+        while !seen.is_empty() {
+            let point = seen.swap_remove(random_index(seen.len()));
+            let units = budget.map_or(POINT_UNITS_MAX, |budget| budget.point_units);
+            allowance::paying(1, || self.compare_seen(runs, inputs, point, units))?;
+            let is_over =
+                self.comparison.is_thorough.load(Ordering::Relaxed) && began.elapsed() > THOROUGH_TIME_MAX;
+            if is_over || budget.is_some_and(|budget| allowance::balance_ns() <= budget.kept_ns) {
+                break;
+            }
+        }
+        Ok(result)
+    }
+
+    /// Compares all points that `scan` evaluates.
+    pub(crate) fn compare_all_of<T>(&self, scan: impl FnOnce() -> T) -> T {
+        self.comparison.is_thorough.store(true, Ordering::Relaxed);
+        let result = scan();
+        self.comparison.is_thorough.store(false, Ordering::Relaxed);
+        result
+    }
+
+    fn compare_seen(
+        &self,
+        runs: &[PointRun],
+        inputs: &[&[i128]],
+        seen: SeenPoint,
+        units: u64,
+    ) -> Result<(), Cancelled> {
+        let (run, offset) = locate(runs, seen.index);
+        let sums_at = |back: u32| SumsAt {
+            point: [run.outer.as_slice(), &[run.first + i128::from(offset - back)]].concat(),
+            sums: inputs.iter().map(|column| Ok(Value::of(column[(seen.index - back) as usize]))).collect(),
+        };
+        let at = sums_at(0);
+        let earlier = (offset > 0 && !inputs.is_empty()).then(|| sums_at(1));
+        let contribution = match seen.term {
+            Some(term) => Contribution::Term(term.into()),
+            None if seen.is_hit => Contribution::Hit,
+            None => Contribution::Nothing,
+        };
+        let fast = FastPoint {
+            point: &at.point,
+            contribution,
+            checksum: Some(seen.checksum),
+            covers_filter: true,
+            carried: at.sums.clone(),
+            nexts: Vec::new(),
+        };
+        let contrast = self.comparison.evaluate(units, |mut evaluation| {
+            let of_point = self.contrast(&mut evaluation, &fast);
+            of_point.or_else(|| self.contrast_sums(&mut evaluation, &at, earlier.as_ref()))
+        });
+        self.report(&at.point, Some(ComparedRun { first: run.first, length: run.length }), contrast)
+    }
+}
+
+/// Draws ascending indices of points to watch.
+fn draw(points: u32, budget: ChunkBudget) -> Vec<u32> {
+    let count = (1 + budget.spendable_ns / WATCHED_POINT_NS).min(WATCHED_POINTS_MAX).min(points.into());
+    let index = |_| match random_below(END_RARITY) {
+        0 => 0,
+        1 => points - 1,
+        _ => random_index(points),
+    };
+    let mut watched: Vec<u32> = (0..count).map(index).collect();
+    watched.sort_unstable();
+    watched.dedup();
+    watched
+}
+
+/// Returns the run of the point with this index, and the point's offset in it.
+fn locate(runs: &[PointRun], mut index: u32) -> (&PointRun, u32) {
+    for run in runs {
+        if index < run.length {
+            return (run, index);
+        }
+        index -= run.length;
+    }
+    unreachable!("a routine shows only its own points")
+}
+
+fn index_of(runs: &[PointRun], point: &[i128]) -> Option<u32> {
+    let (value, outer) = point.split_last()?;
+    let mut start = 0;
+    for run in runs {
+        let offset = value.checked_sub(run.first).and_then(|offset| u32::try_from(offset).ok());
+        if let Some(offset) = offset.filter(|offset| *offset < run.length && run.outer == outer) {
+            return Some(start + offset);
+        }
+        start += run.length;
+    }
+    None
+}

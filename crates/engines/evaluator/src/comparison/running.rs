@@ -1,0 +1,140 @@
+//! Compares running sums. The reference cannot add up a sum of 10^9 terms for one point, so the check has three parts:
+//!
+//! 1. A short sum is compared in full. A longer one is compared by its step from an earlier point.
+//! 2. The rest of the point is compared as any other, with the sums that the fast pass has.
+//! 3. The rewrite that has taken the sums out is the same for every value of their variable. So the reference evaluates
+//!    both the user's text and the rewritten scan at a value where the sums are short.
+
+use expression::{RunningSum, RunningSums};
+use job::expressions::point_names;
+use reference::{Evaluation, Traced, Value};
+
+use super::{
+    allowance::scrambled,
+    subject::{Contrast, Contribution, PlainPoint, Subject, listed},
+    written::Loop,
+};
+
+/// A sum of at most this many terms is short.
+const SHORT_TERMS_MAX: i128 = 64;
+/// A longer step is not compared.
+const STEP_TERMS_MAX: i128 = 1 << 12;
+/// The rewrite is compared at one in 2^this of the other points.
+const REWRITE_RARITY_MIN: u32 = 2;
+/// Each doubling of the number of terms halves its frequency, up to this rarity.
+const REWRITE_RARITY_MAX: u32 = 10;
+
+/// The running sums that the fast pass has at a point.
+#[derive(Debug, Clone)]
+pub(super) struct SumsAt {
+    pub(super) point: Vec<i128>,
+    pub(super) sums: Vec<reference::Result<Value>>,
+}
+
+impl Subject {
+    /// Makes the first and the third check.
+    pub(super) fn contrast_sums(
+        &self,
+        evaluation: &mut Evaluation<'_>,
+        at: &SumsAt,
+        earlier: Option<&SumsAt>,
+    ) -> Option<Contrast> {
+        let running = self.scan.running.as_ref()?;
+        let (outer, [value, ..]) = at.point.split_at(running.variable) else { return None };
+        let earlier = earlier.filter(|earlier| {
+            let distance = value.saturating_sub(earlier.point[running.variable]);
+            earlier.point.starts_with(outer) && (0..=STEP_TERMS_MAX).contains(&distance)
+        });
+        for (index, (sum, fast)) in running.sums.iter().zip(&at.sums).enumerate() {
+            let Ok(fast) = fast else { continue };
+            let plain = match earlier {
+                _ if last_term(sum, *value).saturating_sub(sum.first.into()) < SHORT_TERMS_MAX => {
+                    self.add_terms(evaluation, sum, outer, Ok(Value::of(0)), i128::MIN..*value)
+                }
+                Some(earlier) => {
+                    let values = earlier.point[running.variable]..*value;
+                    self.add_terms(evaluation, sum, outer, earlier.sums[index].clone(), values)
+                }
+                None => continue,
+            };
+            if let Some(plain) = plain.ok().filter(|plain| plain.differs_from(fast)) {
+                return Some(Contrast::new(format!("the running sum {fast}"), plain));
+            }
+        }
+        self.contrast_rewrite(evaluation, running, &at.point)
+    }
+
+    /// Adds the terms that a sum gains while its variable goes from the start of `values` to their end.
+    fn add_terms(
+        &self,
+        evaluation: &mut Evaluation<'_>,
+        sum: &RunningSum,
+        outer: &[i128],
+        before: reference::Result<Value>,
+        values: std::ops::Range<i128>,
+    ) -> reference::Result<Value> {
+        let terms = Loop::of_scan(&sum.terms);
+        let first = last_term(sum, values.start).saturating_add(1).max(sum.first.into());
+        (first..=last_term(sum, values.end)).try_fold(before?, |total, index| {
+            let point = [outer, &[index]].concat();
+            match terms.evaluate(evaluation, self.constants(), &point, &[])?.contribution {
+                Contribution::Term(term) => evaluation.add(total, &term),
+                Contribution::Hit => evaluation.add(total, &Value::of(1)),
+                Contribution::Nothing | Contribution::End => Ok(total),
+            }
+        })
+    }
+
+    /// The value with short sums follows from `point` alone, so that others can repeat the comparison.
+    fn contrast_rewrite(
+        &self,
+        evaluation: &mut Evaluation<'_>,
+        running: &RunningSums,
+        point: &[i128],
+    ) -> Option<Contrast> {
+        let mut short = point.to_vec();
+        let value = &mut short[running.variable];
+        if value.saturating_sub(running.start()) >= SHORT_TERMS_MAX {
+            let draw = scrambled(u64::try_from(value.rem_euclid(1 << 64)).ok()?);
+            let rarity =
+                Some(draw.trailing_zeros().min(REWRITE_RARITY_MAX)).filter(|it| *it >= REWRITE_RARITY_MIN)?;
+            *value = running.start() + i128::from(draw >> (u64::BITS - rarity - 2));
+        }
+        let outer = &short[..running.variable];
+        let values = i128::MIN..short[running.variable];
+        let sum = |sum| self.add_terms(evaluation, sum, outer, Ok(Value::of(0)), values.clone());
+        let sums: Vec<_> = running.sums.iter().map(sum).collect();
+        let written = &self.comparison.scan.written;
+        let rewritten = self.own_loop().evaluate(evaluation, self.constants(), &short, &sums).ok()?;
+        let plain = written.evaluate(evaluation, self.constants(), &short, &[]).ok()?;
+        let contrast = if plain.contribution.differs_from(&rewritten.contribution) {
+            Contrast::new(
+                rewritten.contribution.describe(written.role),
+                plain.contribution.describe(written.role),
+            )
+        } else if sides(&plain).zip(sides(&rewritten)).any(|(plain, rewritten)| plain.differs_from(rewritten))
+        {
+            Contrast::new(listed(&rewritten.trace), listed(&plain.trace))
+        } else {
+            return None;
+        };
+        let named = point_names::named(&self.scan, &short);
+        Some(Contrast {
+            point: (short != point).then(|| format!("{named}, where the sums are short,")),
+            ..contrast
+        })
+    }
+}
+
+/// Returns the index of the sum's last term where its variable has `value`.
+fn last_term(sum: &RunningSum, value: i128) -> i128 {
+    value.saturating_add(sum.offset.into())
+}
+
+fn sides(point: &PlainPoint) -> impl Iterator<Item = &Value> {
+    point
+        .trace
+        .events
+        .iter()
+        .filter_map(|event| if let Traced::Side(side) = event { Some(side) } else { None })
+}

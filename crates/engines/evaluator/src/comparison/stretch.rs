@@ -1,0 +1,111 @@
+//! Compares consecutive points of a card. A card reports only the totals of a run, so these points get a run of their own.
+
+use std::ops::Range;
+
+use arithmetic::control::Cancelled;
+use job::expressions::{Difference, point_names};
+use reference::Value;
+
+use super::{
+    allowance::{self, random_below, random_index},
+    subject::{Contrast, Contribution, Subject},
+    task::ChunkBudget,
+};
+use crate::routine::{PointRun, PointTotals};
+
+/// A stretch has one point for so much time that can be spent, since it is compared whole or not at all.
+const STRETCH_POINT_NS: u64 = 2_000;
+const STRETCH_POINTS_MAX: u64 = 256;
+/// A stretch begins a run in one of so many draws, and ends it in another.
+const END_RARITY: u64 = 4;
+
+/// Consecutive points of one run of a batch.
+#[derive(Debug)]
+pub(crate) struct Stretch {
+    /// The index of the run.
+    pub(crate) run: usize,
+    pub(crate) offsets: Range<u32>,
+    budget: ChunkBudget,
+}
+
+impl Subject {
+    /// Returns the points to compare, if any. The batch has room for `spare_runs` further runs.
+    pub(crate) fn draw_stretch(&self, runs: &[PointRun], spare_runs: usize) -> Option<Stretch> {
+        let budget = self.comparison.chunk_budget().filter(|_| !runs.is_empty())?;
+        let run = random_index(runs.len());
+        let points = runs[run].length;
+        // Lengths of every magnitude occur, so that costly points are compared too.
+        let affordable = (budget.spendable_ns / STRETCH_POINT_NS).clamp(1, STRETCH_POINTS_MAX);
+        let length = affordable >> random_below(u64::from(affordable.ilog2()) + 1);
+        let length = u32::try_from(length).map_or(points, |length| length.min(points));
+        let start = match random_below(END_RARITY) {
+            0 => 0,
+            1 => points - length,
+            _ => random_index(points - length + 1),
+        };
+        let offsets = if spare_runs >= 2 { start..start + length } else { 0..points };
+        (offsets.len() as u64 <= STRETCH_POINTS_MAX).then_some(Stretch { run, offsets, budget })
+    }
+
+    /// Compares a card's totals for the stretch, whose points are `rows`.
+    pub(crate) fn compare_totals(
+        &self,
+        stretch: &Stretch,
+        rows: &[PointRun],
+        totals: &PointTotals,
+    ) -> Option<Difference> {
+        let point =
+            |row: &PointRun, offset| [row.outer.as_slice(), &[row.first + i128::from(offset)]].concat();
+        let points: Vec<_> =
+            rows.iter().flat_map(|row| (0..row.length).map(|offset| point(row, offset))).collect();
+        let contrast =
+            allowance::paying(1, || self.contrast_totals(&points, totals, stretch.budget.point_units))?;
+        let [first, last] =
+            [points.first()?, points.last()?].map(|point| point_names::named(&self.scan, point));
+        let point = if points.len() == 1 { first } else { format!("{first} to {last}") };
+        Some(Difference {
+            point,
+            fast: contrast.fast,
+            reference: contrast.reference,
+            ..Difference::default()
+        })
+    }
+
+    /// Returns the error that stops the scan.
+    pub(crate) fn stop_for(&self, difference: Difference) -> Cancelled {
+        self.comparison.report(difference)
+    }
+
+    fn contrast_totals(&self, points: &[Vec<i128>], fast: &PointTotals, units: u64) -> Option<Contrast> {
+        let own = self.own_loop();
+        let mut plain = PointTotals::default();
+        let mut checksum = Some(0);
+        self.comparison.evaluate(units, |mut evaluation| {
+            for point in points {
+                let found = match own.evaluate(&mut evaluation, self.constants(), point, &[]) {
+                    Ok(found) => found,
+                    Err(stop) => return Contrast::of_stop(described(fast), stop),
+                };
+                checksum = checksum.zip(self.checksum(point, &found, true)).map(|(sum, more)| sum + more);
+                match found.contribution {
+                    Contribution::Nothing => {}
+                    Contribution::Hit => plain.hits += 1,
+                    Contribution::Term(Value::Integer(term)) => plain.add_term(self.scan.goal, term),
+                    Contribution::Term(_) => return None,
+                    Contribution::End => {
+                        return Some(Contrast::new(described(fast), found.contribution.describe(own.role)));
+                    }
+                }
+            }
+            plain.checksum = checksum.unwrap_or(fast.checksum);
+            plain.coverage = fast.coverage;
+            (plain != *fast).then(|| Contrast::new(described(fast), described(&plain)))
+        })
+    }
+}
+
+fn described(totals: &PointTotals) -> String {
+    let PointTotals { checksum, hits, value, .. } = totals;
+    let result = value.as_ref().map_or_else(|| format!("{hits} hits"), |value| format!("the total {value}"));
+    format!("{result} with the checksum {checksum:x}")
+}

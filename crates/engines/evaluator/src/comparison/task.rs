@@ -1,0 +1,119 @@
+//! Holds what all comparisons of one task share, and keeps the first difference.
+
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicBool, AtomicU32, Ordering},
+};
+
+use arithmetic::control::{Cancelled, Control};
+use job::expressions::{ComparedPlace, Difference, ScanTask};
+use reference::{Evaluation, Limits};
+
+use super::{
+    allowance::{self, INDEBTED_POINT_UNITS_MAX, POINT_UNITS_MAX},
+    written::{PRECISION_BITS, WrittenScan},
+};
+
+/// A task compares something in its first chunk, and then in every chunk whose number is a power of this, even if its
+/// thread is in debt.
+const OBLIGATORY_CHUNK_RATIO: u32 = 16;
+/// A text in a difference is cut after this many characters.
+const SHOWN_CHARS_MAX: usize = 200;
+
+/// Which points are compared.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Choice {
+    Random,
+    Every,
+    At(ComparedPlace),
+}
+
+#[derive(Debug)]
+pub(crate) struct Comparison {
+    choice: Choice,
+    /// Whether every point is compared for a while.
+    pub(super) is_thorough: AtomicBool,
+    pub(super) scan: Arc<WrittenScan>,
+    /// Whether the checksum leaves out the points that a gate rejects.
+    pub(super) uses_gate: bool,
+    pub(super) control: Control,
+    chunks: AtomicU32,
+    difference: OnceLock<Difference>,
+}
+
+/// What may be spent on a chunk.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ChunkBudget {
+    /// Points are compared while the thread's balance is above this.
+    pub(super) kept_ns: i64,
+    /// About so much time can be spent.
+    pub(super) spendable_ns: u64,
+    pub(super) point_units: u64,
+}
+
+impl Comparison {
+    /// Returns `None` if no plan has such a task.
+    pub(crate) fn new(task: &ScanTask, choice: Choice, control: &Control) -> Option<Arc<Self>> {
+        Some(Arc::new(Self {
+            choice,
+            is_thorough: AtomicBool::new(false),
+            scan: WrittenScan::of(task)?,
+            uses_gate: task.answers.has_searches(),
+            control: control.clone(),
+            chunks: AtomicU32::new(0),
+            difference: OnceLock::new(),
+        }))
+    }
+
+    pub(crate) fn is_repeated(&self) -> bool {
+        matches!(self.choice, Choice::At(_))
+    }
+
+    pub(crate) fn difference(&self) -> Option<Difference> {
+        self.difference.get().cloned()
+    }
+
+    #[inline]
+    pub(super) fn choice(&self) -> &Choice {
+        if self.is_thorough.load(Ordering::Relaxed) { &Choice::Every } else { &self.choice }
+    }
+
+    /// Returns `None` if nothing of the next chunk is compared. A chunk gets a quarter of the allowance, so that the short
+    /// ones at the start of a task do not take it all.
+    pub(super) fn chunk_budget(&self) -> Option<ChunkBudget> {
+        let number = self.chunks.fetch_add(1, Ordering::Relaxed).wrapping_add(1).max(1);
+        let is_obligatory = number == OBLIGATORY_CHUNK_RATIO.pow(number.ilog(OBLIGATORY_CHUNK_RATIO));
+        let balance_ns = allowance::balance_ns();
+        let spendable_ns = (balance_ns / 4).max(0);
+        (balance_ns > 0 || is_obligatory).then_some(ChunkBudget {
+            kept_ns: balance_ns - spendable_ns,
+            spendable_ns: spendable_ns.cast_unsigned(),
+            point_units: if balance_ns > 0 { POINT_UNITS_MAX } else { INDEBTED_POINT_UNITS_MAX },
+        })
+    }
+
+    /// Runs the reference with a budget of `work_units`.
+    pub(super) fn evaluate<T>(&self, work_units: u64, run: impl FnOnce(Evaluation<'_>) -> T) -> T {
+        let is_cancelled = || self.control.check().is_err();
+        run(Evaluation::new(Limits {
+            work_units,
+            precision_bits: PRECISION_BITS,
+            is_cancelled: &is_cancelled,
+        }))
+    }
+
+    /// Keeps a difference, and returns the error that stops the scan.
+    pub(super) fn report(&self, difference: Difference) -> Cancelled {
+        self.difference.get_or_init(|| shortened(difference));
+        Cancelled
+    }
+}
+
+pub(super) fn shortened(mut difference: Difference) -> Difference {
+    for text in [&mut difference.point, &mut difference.fast, &mut difference.reference] {
+        if let Some((end, _)) = text.char_indices().nth(SHOWN_CHARS_MAX) {
+            text.replace_range(end.., "…");
+        }
+    }
+    difference
+}
