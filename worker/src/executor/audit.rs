@@ -27,7 +27,9 @@ use wire::{
     unit::Unit,
 };
 
-use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, obtain_task};
+use super::{
+    Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, comparison::objection, obtain_task,
+};
 use crate::{
     load::cards::{CardMeter, WorkRoute},
     machine::gpus::{GpuNeed, Gpus},
@@ -101,12 +103,15 @@ impl Executor {
         let slices = witness.as_ref().map(std::slice::from_ref);
         let finding = self
             .on_pool(|| audit::audit_with(&sums, task, order.formula, outcome, slices, &seed, &work.control));
-        let finding = finding.map_err(|error| match error {
-            audit::AuditError::Cancelled(_) => NotComputed::Cancelled,
-            audit::AuditError::Differs(difference) => NotComputed::Failed(difference.to_string()),
-            audit::AuditError::Impossible(reason) => NotComputed::Failed(reason),
-        })?;
         let elapsed = start.elapsed();
+        let finding = match finding {
+            Ok(finding) => finding,
+            Err(audit::AuditError::Cancelled(_)) => return Err(NotComputed::Cancelled),
+            Err(audit::AuditError::Differs(difference)) => {
+                return objection(task, work.formula, difference, elapsed);
+            }
+            Err(audit::AuditError::Impossible(reason)) => return Err(NotComputed::Failed(reason)),
+        };
         let prover = order.prover.short();
         let index = work.replica.index;
         let passed = match finding {

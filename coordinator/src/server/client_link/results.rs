@@ -318,9 +318,9 @@ pub(super) async fn send_certificate(
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     // The verdicts so far would look like an answer.
-    let is_held = |facts: &JobFacts| facts.is_contested() && facts.end.is_none();
+    let has_objection = |facts: &JobFacts| facts.is_contested() && facts.end.is_none();
     let is_held = move |shared: &ServerContext| {
-        Ok(shared.ledger.with_applied(|applied| applied.state.job(job).is_some_and(is_held))?)
+        Ok(shared.ledger.with_applied(|applied| applied.state.job(job).is_some_and(has_objection))?)
     };
     if blocking(shared, is_held).await? {
         return Err(RequestRefusal::NoResultYet(job).into());

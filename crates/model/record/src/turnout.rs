@@ -92,8 +92,7 @@ impl Turnout {
         let is_listed = |worker| !members.unlisted.contains(worker) && !members.revoked.contains(worker);
         let listed: Vec<_> = members.workers.iter().filter(|(worker, _)| is_listed(*worker)).collect();
         let expected = match policy.electorate {
-            _ if self.voided.is_some() => 0,
-            _ if self.is_question || policy.auditing.mode == Mode::Audited => 0,
+            _ if self.is_question || self.voided.is_some() || policy.auditing.mode == Mode::Audited => 0,
             Electorate::All => self.decided,
             Electorate::Sample if listed.len() <= policy.replicas as usize => self.decided.min(1),
             Electorate::Sample => 0,

@@ -31,8 +31,7 @@ use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
     inquiry::{Inquiry, InquiryResult, InquiryRules, ReceivedBallot},
-    jobs::task_of,
-    tally::Tally,
+    jobs::{Job, task_of},
 };
 
 /// A comparison gets a random one of this many replica numbers at the top of the range, which no tally reaches.
@@ -249,7 +248,7 @@ impl Machine {
         state: JobState,
     ) {
         let TaskKey { job, index } = task;
-        let tasks = self.jobs.get(&job).map_or(0, crate::Job::task_count);
+        let tasks = self.jobs.get(&job).map_or(0, Job::task_count);
         let difference = difference.to_string();
         self.append(Record::Voided(Box::new(Voided { job, index, tasks, difference, confirmed_by })));
         let ended = self.jobs.inquiries.0.extract_if(.., |inquiry| inquiry.replica().job == job);
@@ -266,7 +265,7 @@ impl Machine {
     fn end_void_job(&mut self, id: JobId, state: JobState) {
         let Some(job) = self.jobs.get(&id) else { return };
         self.settlement.remove_job(id, job, &mut self.roster);
-        let tallies = job.tallies.iter().map(|(index, tally)| (index, Tally::is_open(tally)));
+        let tallies = job.tallies.iter().map(|(index, tally)| (index, tally.is_open()));
         for (index, is_open) in tallies.collect::<Vec<_>>() {
             let task = TaskKey { job: id, index };
             if is_open {

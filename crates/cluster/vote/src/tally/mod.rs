@@ -405,7 +405,7 @@ impl Tally {
             Some(_) => self.has_audited(issued),
             None => self.ballots.contains_key(worker),
         };
-        !self.excluded.contains(worker) && !self.replica(number).is_none_or(has_answered)
+        !self.excluded.contains(worker) && self.replica(number).is_some_and(|issued| !has_answered(issued))
     }
 
     /// Gives a worker no further lease of this task.

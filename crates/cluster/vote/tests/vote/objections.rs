@@ -270,7 +270,11 @@ fn an_unsettled_objection_waits_for_another_worker() {
         assert!(waiting.contains("another worker to compare") && waiting.contains("n = 12"), "{waiting}");
         cluster.add("newcomer", newcomer);
         cluster.run();
-        if is_confirmed { assert_void(&cluster, 2) } else { assert_right(&cluster, 1) }
+        if is_confirmed {
+            assert_void(&cluster, 2);
+        } else {
+            assert_right(&cluster, 1);
+        }
     }
 }
 
