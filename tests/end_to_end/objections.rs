@@ -7,8 +7,8 @@ use quorate_tests::{
 };
 use serde_json::Value;
 
-/// False at every n, but true if the rewrite of running sums reads `n - 1` as `n + 1`.
-const STATEMENT: &str = "for n in 1..=10^4: sum(k in 1..=n - 1: k) == (n + 1)*(n + 2)/2";
+/// False at every n, but true if the rewrite of running sums reads `n + 1` as `n - 1`.
+const STATEMENT: &str = "for n in 1..=10^6: sum(k in 1..=n + 1: k) == (n - 1)*n/2";
 
 fn slipping(cluster: &mut Cluster, name: &str) -> Process {
     let misbehave = Some("wrong-rewrite");
@@ -26,8 +26,12 @@ fn status(cluster: &Cluster) -> Value {
     jobs.as_array().into_iter().flatten().find(|job| job["name"] == "sums").cloned().unwrap_or_default()
 }
 
+fn assert_ledger_holds(cluster: &Cluster) {
+    succeeds(&run(command("coordinator").args(["ledger", "verify", "--state-dir"]).arg(cluster.state_dir())));
+}
+
 fn assert_names_the_defect(text: &str) {
-    for part in ["a defect of Quorate", "at n = ", "the reference evaluator gives", "sum(k in 1..=n - 1: k)"]
+    for part in ["a defect of Quorate", "at n = ", "the reference evaluator gives", "sum(k in 1..=n + 1: k)"]
     {
         assert!(text.contains(part), "`{part}` is missing in: {text}");
     }
@@ -63,18 +67,19 @@ fn a_slip_of_all_workers_leaves_no_answer_and_blames_nobody() {
     for name in names {
         assert_eq!(cluster.worker_status(name)["dissents"], 0);
     }
-    succeeds(&cluster.run_client(&["ledger", "verify"]));
+    assert_ledger_holds(&cluster);
 }
 
 #[test]
 fn a_slip_of_one_worker_is_a_dissent_once_others_have_compared() {
     let mut cluster = Cluster::start();
     let _mallory = slipping(&mut cluster, "mallory");
+    let _ada = cluster.honest_workers(&["ada"]);
     let submitted = submit(&cluster);
     let waiting = || status(&cluster)["progress"]["waiting"].to_string();
     until(waiting, |reason| reason.contains("waits for another worker to compare"));
 
-    let _workers = cluster.honest_workers(&["ada", "bea"]);
+    let _bea = cluster.honest_workers(&["bea"]);
     let (code, output) = submitted.wait();
     assert_eq!(code, Some(0), "{output}");
     let results = cluster.results();
@@ -84,5 +89,5 @@ fn a_slip_of_one_worker_is_a_dissent_once_others_have_compared() {
     assert!(dissenter["where_first"][0]["place"].to_string().contains("n = "), "{dissenter}");
     assert_eq!(cluster.worker_status("mallory")["dissents"], 1);
     succeeds(&run(command("coordinator").arg("verify").arg(cluster.folder().join("out"))));
-    succeeds(&cluster.run_client(&["ledger", "verify"]));
+    assert_ledger_holds(&cluster);
 }

@@ -213,9 +213,10 @@ impl Machine {
             .job(job)
             .map_or(0, |facts| facts.notes.differences.range((worker, 0)..=(worker, u64::MAX)).count());
         if noted < NOTES_MAX {
+            // A point may end in a clause between commas.
+            let point = difference.point.trim_end_matches(',');
             let text = format!(
-                "{}, where only it found a difference from the reference evaluator",
-                difference.point
+                "{point} (it reported a difference from the reference evaluator, which others refuted)"
             );
             self.append(Record::Noted { job, index, worker, topic: NoteTopic::Difference, text });
         }
