@@ -163,7 +163,8 @@ impl Control {
         if self.0.has_low_thresholds.load(Ordering::Relaxed) { &Thresholds::LOW } else { &Thresholds::TUNED }
     }
 
-    /// Plants a fault of the program, for a drill: the rewrite of running sums adds two terms too many.
+    /// Plants a fault of the program, for a drill: the rewrite of running sums reads `n + 1` as `n - 1`. That
+    /// would make `for n in 1..=10^6: sum(k in 1..=n + 1: k) == (n - 1)*n/2` true, which is false at every n.
     pub fn plant_slip(&self) {
         self.0.has_slip.store(true, Ordering::Relaxed);
     }

@@ -291,7 +291,7 @@ impl<'t> FastPass<'t> {
 fn with_slip(scan: &Scan) -> Scan {
     let mut scan = scan.clone();
     for sum in scan.running.iter_mut().flat_map(|running| &mut running.sums) {
-        sum.offset = sum.offset.saturating_add(2);
+        sum.offset = sum.offset.saturating_sub(2);
     }
     scan
 }

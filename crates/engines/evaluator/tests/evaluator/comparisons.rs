@@ -101,7 +101,7 @@ fn every_function_agrees_with_the_reference_on_small_and_odd_arguments() {
 fn a_slip_in_running_sums_is_found_and_every_worker_repeats_it_alike() {
     let statements = [
         // The slip makes it true, though it is false at every n.
-        "for n in 1..=10^6: sum(k in 1..=n - 1: k) == (n + 1)*(n + 2)/2",
+        "for n in 1..=10^6: sum(k in 1..=n + 1: k) == (n - 1)*n/2",
         // These stay true, and only their sides change.
         "for n in 1..=10^6: sum(k in 1..=n: k % 7) <= 7*n + 100",
         "for n in 1..=10^6: sum(k in 1..=n: 1/k) < n + 100",
