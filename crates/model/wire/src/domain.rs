@@ -82,13 +82,30 @@ impl Axis {
     /// Returns whether two values on this axis are the same, for the choice of workers.
     ///
     /// Released workers name a machine's second card of one model `MODEL #2`. Recorded votes count that as another
-    /// device, and so do verifiers. The leader does not, so no new vote rests on it.
+    /// device, and so does the rule that verifiers check. The leader does not, so no new vote rests on it.
     #[must_use]
     pub fn is_shared(self, one: &str, other: &str) -> bool {
         match self {
             Self::Device => without_card_number(one) == without_card_number(other),
             Self::Operator | Self::Engine | Self::Formula => one == other,
         }
+    }
+
+    /// Counts the values that really differ among the domains, for a report or for the findings of a certificate.
+    ///
+    /// An audit is no further formula. It repeats a sample with the prover's code, or checks the prover's own series.
+    pub fn count_different<'d>(self, domains: impl IntoIterator<Item = &'d FailureDomain>) -> usize {
+        let mut different: Vec<String> = Vec::new();
+        for domain in domains {
+            if self == Self::Formula && domain.formula == Formula::Audit {
+                continue;
+            }
+            let value = self.value_in(domain);
+            if !different.iter().any(|other| self.is_shared(other, &value)) {
+                different.push(value);
+            }
+        }
+        different.len()
     }
 }
 

@@ -16,7 +16,7 @@ use wire::{
     ballot::{Ballot, CountedBallot, SignedBallot},
     card_note::without_note,
     digest::Digest,
-    domain::{Axis, Engine, FailureDomain},
+    domain::{Axis, Engine},
     formula::Formula,
     identity::{NodeId, Signature},
     ids::{JobId, TaskId},
@@ -391,11 +391,11 @@ impl EntryVerifier {
         }
         self.findings.quorum_min = Some(least(self.findings.quorum_min, quorum));
         self.findings.wrong_together_min = Some(least(self.findings.wrong_together_min, signers(winners)));
-        let axes = Axis::ALL
-            .iter()
-            .map(|axis| (axis.name(), distinct_values(winners, |domain| axis.value_in(domain))));
-        let build = (BUILD, distinct_values(winners, |domain| without_note(&domain.build).to_owned()));
-        for (axis, distinct) in axes.chain([build]) {
+        let domains = || winners.iter().map(|ballot| &ballot.domain);
+        let axes = Axis::ALL.iter().map(|axis| (axis.name(), axis.count_different(domains())));
+        let builds: BTreeSet<&str> = domains().map(|domain| without_note(&domain.build)).collect();
+        for (axis, distinct) in axes.chain([(BUILD, builds.len())]) {
+            let distinct = u32::try_from(distinct).unwrap_or(u32::MAX);
             let fewest = self.spread.entry(axis).or_insert(distinct);
             *fewest = distinct.min(*fewest);
         }
@@ -549,10 +549,4 @@ fn digest_of(counted: &CountedBallot) -> Digest {
 
 fn least(before: Option<u32>, now: u32) -> u32 {
     before.map_or(now, |before| before.min(now))
-}
-
-/// Counts the distinct values among the ballots' failure domains.
-fn distinct_values(ballots: &[&Ballot], value: impl Fn(&FailureDomain) -> String) -> u32 {
-    let values: BTreeSet<String> = ballots.iter().map(|ballot| value(&ballot.domain)).collect();
-    u32::try_from(values.len()).unwrap_or(u32::MAX)
 }

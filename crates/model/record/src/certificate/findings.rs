@@ -124,7 +124,7 @@ pub struct AxisSpread {
     /// `operator`, `engine`, `formula`, `device` or `build`.
     pub axis: &'static str,
     /// The fewest distinct values among the winners of any accepted task. 1 means that all winners of some
-    /// task had the same value.
+    /// task had the same value. An audit is no formula.
     pub values_min: u32,
 }
 

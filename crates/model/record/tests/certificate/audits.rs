@@ -91,6 +91,15 @@ fn a_prover_and_an_auditor_make_a_quorum() {
 }
 
 #[test]
+fn an_audit_is_no_second_formula() {
+    for scenario in [audited(), computed_and_audited()] {
+        let findings = check(&scenario.certificate()).expect("a good certificate");
+        let formulas = findings.spread.iter().find(|spread| spread.axis == "formula");
+        assert_eq!(formulas.map(|spread| spread.values_min), Some(1));
+    }
+}
+
+#[test]
 fn one_prover_that_passes_beats_three_that_are_rejected() {
     let rejections = [
         (4, 1, 1, false),

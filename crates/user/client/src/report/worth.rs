@@ -28,7 +28,7 @@ impl Independence {
         let workers = winners.len();
         self.workers = Some(self.workers.map_or(workers, |fewest| fewest.min(workers)));
         for axis in Axis::ALL {
-            let distinct = distinct_values(axis, winners);
+            let distinct = axis.count_different(winners.values().copied());
             let fewest = self.distinct.entry(axis).or_insert(distinct);
             *fewest = distinct.min(*fewest);
         }
@@ -76,16 +76,6 @@ impl Independence {
     }
 }
 
-fn distinct_values(axis: Axis, winners: &BTreeMap<NodeId, &FailureDomain>) -> usize {
-    let mut distinct: Vec<String> = Vec::new();
-    for value in winners.values().map(|domain| axis.value_in(domain)) {
-        if !distinct.iter().any(|other| axis.is_shared(other, &value)) {
-            distinct.push(value);
-        }
-    }
-    distinct.len()
-}
-
 /// Joins words as in `a, b and c`. Returns `None` if there are none.
 #[must_use]
 pub fn listed(mut words: Vec<String>) -> Option<String> {
@@ -99,11 +89,16 @@ mod tests {
 
     use super::*;
 
-    /// Each winner of a task is written as its owner and its device.
+    /// Each winner of a task is written as its owner and its device. In an audited task, only the first has computed.
     fn worth(tasks: &[&[&str]], is_audited: bool) -> String {
         let mut independence = Independence::default();
         for task in tasks {
-            let domains: Vec<_> = task.iter().map(|winner| domain(winner)).collect();
+            let mut domains: Vec<_> = task.iter().map(|winner| domain(winner)).collect();
+            if is_audited {
+                for auditor in &mut domains[1..] {
+                    auditor.formula = Formula::Audit;
+                }
+            }
             let workers = (0..).map(|seed| SecretKey::from_seed(&[seed; 32]).node_id());
             independence.add(&workers.zip(&domains).collect());
         }
