@@ -60,7 +60,7 @@ def run_quorate(program: subprocess.Popen[str], expression: str) -> Run:
     time_ms, answer, _ = line.split("\t")
     if answer.startswith("refused"):
         return Run(float(time_ms), None)
-    parts = answer.replace("…", "").removesuffix("*i").replace(" - ", " + -").split(" + ")
+    parts = answer.replace("…", "").replace("≈", "").removesuffix("*i").replace(" - ", " + -").split(" + ")
     return Run(float(time_ms), acb(*map(arb, parts)))
 
 

@@ -20,7 +20,7 @@ from series import products, sums
 
 CASES = 2000
 DIGITS = 100
-# A value that matches a round number in so many further digits may be printed as that number.
+# A value that matches a round number in so many further digits may be printed as that number, after `≈`.
 BOUNDARY_DIGITS = 10
 ARB_BITS = (512, 1024, 2048, 4096, 8192, 16384)
 ACCURATE_BITS = 400
@@ -62,18 +62,21 @@ def answers(worker: str, cases: list[Case]) -> list[str]:
 
 
 def agrees(printed: str, ball: arb) -> bool:
-    """Returns whether the ball fits a fraction, or digits that are truncated towards zero."""
+    """Returns whether the ball fits a fraction, digits that are truncated towards zero, or a rounded number."""
+    if "≈" in printed:
+        rounded = arb(printed.replace("≈", ""))
+        return abs(ball / rounded - 1) < arb(10) ** (1 - DIGITS - BOUNDARY_DIGITS)
     if "…" not in printed or printed == "0…":
         return ball.overlaps(arb(fmpq(printed.removesuffix("…"))))
     is_negative, digits, exponent = Decimal(printed.replace("…", "")).as_tuple()
     scaled = (-ball if is_negative else ball) / arb(10) ** exponent
     remainder = scaled - int("".join(map(str, digits)))
-    return len(digits) >= DIGITS and -(10**-BOUNDARY_DIGITS) < remainder < 1
+    return len(digits) >= DIGITS and not remainder < 0 and remainder < 1
 
 
 def fault(case: Case, answer: str) -> str | None:
     """Returns what is wrong with the answer. Arb's precision rises until it confirms or refutes the digits."""
-    if not answer.removeprefix("-")[:1].isdigit():
+    if not answer.removeprefix("≈").removeprefix("-")[:1].isdigit():
         return "a value is expected"
     real, _, imaginary = answer.removesuffix("*i").replace(" - ", " + -").partition(" + ")
     for bits in ARB_BITS:

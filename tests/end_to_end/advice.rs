@@ -55,6 +55,7 @@ fn a_value_is_explained_below_its_first_line() {
         ("√2 * π * 3²", "39.98", "`π` as `pi`"),
         ("1000!", "4.0238", "it has 2568 digits"),
         ("sin(pi)", "0…\n", "cannot prove"),
+        ("1 - exp(-5000)", "≈1.000", "marks a rounded number"),
         ("1 -1", "0\n", "read as the difference"),
     ] {
         let messages = printed(&cluster.run_client(&["ask", expression]));

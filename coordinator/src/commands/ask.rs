@@ -142,12 +142,18 @@ async fn answer(client: &Client, arguments: &Ask, started: Instant) -> Result<u8
     Ok(code)
 }
 
-/// Returns an explanatory line for a value that is hard to read: a fraction, a long number, or a number near
-/// zero.
+/// Returns an explanatory line for a value that is hard to read: a fraction, a long number, a rounded number, or a
+/// number near zero.
 fn explanation(answer: &str) -> Option<String> {
     if answer == "0…" {
         return Some(
             "`0…` is zero in every digit computed; digits alone cannot prove that a value is exactly 0"
+                .to_owned(),
+        );
+    }
+    if answer.contains('≈') && !answer.starts_with("refused") {
+        return Some(
+            "`≈` marks a rounded number: the value could not be told from it, and may lie just above or below it"
                 .to_owned(),
         );
     }

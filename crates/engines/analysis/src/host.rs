@@ -81,6 +81,11 @@ pub trait Host {
     /// # Errors
     /// If the function refuses these arguments.
     fn call(&mut self, function: Function, arguments: &[Rational]) -> Result<Rational>;
+
+    /// Returns whether a refusal writes `≈` before a place that it has rounded. Earlier versions of answers do not.
+    fn marks_rounded_places(&self) -> bool {
+        true
+    }
 }
 
 impl dyn Host + '_ {

@@ -2,7 +2,7 @@
 
 use expression::LimitKind;
 use job::expressions::{Message, RefusalKind, Words};
-use rug::{Float, Rational};
+use rug::{Float, Rational, float::Round};
 
 use crate::{
     evaluation::Evaluation,
@@ -81,8 +81,16 @@ impl Places {
         } else if point.numer().significant_bits() <= 64 && point.denom().significant_bits() <= 20 {
             return Ok(Message::shown(point));
         }
-        Ok(if value.has_zero() { "0".into() } else { Message::Text(decimal(&value.low)) })
+        let number = if value.has_zero() { "0".to_owned() } else { decimal(&value.low) };
+        let mark = if host.marks_rounded_places() && !is_short_decimal(&value) { "≈" } else { "" };
+        Ok(Message::Text(format!("{mark}{number}")))
     }
+}
+
+/// Returns whether the interval is a single number, which [`decimal`] shows in full.
+fn is_short_decimal(value: &Interval) -> bool {
+    let rounded = |round| value.low.to_sign_string_exp_round(10, Some(DIGITS), round);
+    value.low == value.high && rounded(Round::Down) == rounded(Round::Up)
 }
 
 fn decimal(value: &Float) -> String {

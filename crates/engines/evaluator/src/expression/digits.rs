@@ -2,20 +2,26 @@
 //!
 //! Both ends of an enclosure must yield the same digits. They never do if the value lies on the boundary
 //! between two digit strings (`exp(ln(2))` is 2.000… or 1.999…). In that case the result is the boundary,
-//! marked as such.
+//! marked as such: an answer shows it as `≈2.000`.
 
 use analysis::{Interval, IntervalSign};
-use job::expressions::{Message, Words};
+use job::{
+    answers::Version,
+    expressions::{Message, Words},
+};
 use rug::{Float, Integer, Rational, float::Round, ops::Pow};
 use wire::limits::VALUE_DIGITS_MAX;
 
 use super::{
     enclosed::{EnclosureResult, PrecisionLimits, precisions, unsettled},
     relation::enclose_value,
+    rules::AnswerRules,
     value::TermValue,
     work::{EvalStop, WorkBudget, bits, integer_bits, linear_units, product_units},
 };
 
+/// Stands before a number that is rounded, and whose digits may therefore not be the value's own.
+const ROUNDED: &str = "≈";
 /// A shared value counts as a boundary only if it matches it in so many further digits.
 const BOUNDARY_DIGITS: u32 = 10;
 
@@ -144,15 +150,17 @@ pub(super) struct ValueText {
 pub(super) fn value_text(
     work: &mut WorkBudget<'_>,
     value: &TermValue,
-    digits: u32,
+    rules: AnswerRules,
     limits: PrecisionLimits,
 ) -> Result<ValueText, EvalStop> {
     if let TermValue::Complex(parts) = value {
-        let re = value_text(work, &parts.re, digits, limits)?;
-        let im = value_text(work, &parts.im, digits, limits)?;
-        let (sign, size) = im.text.strip_prefix('-').map_or(('+', im.text.as_str()), |size| ('-', size));
+        let re = value_text(work, &parts.re, rules, limits)?;
+        let im = value_text(work, &parts.im, rules, limits)?;
+        let (mark, number) =
+            im.text.strip_prefix(ROUNDED).map_or(("", im.text.as_str()), |rest| (ROUNDED, rest));
+        let (sign, size) = number.strip_prefix('-').map_or(('+', number), |size| ('-', size));
         return Ok(ValueText {
-            text: format!("{} {sign} {size}*i", re.text),
+            text: format!("{} {sign} {mark}{size}*i", re.text),
             is_exact: re.is_exact && im.is_exact,
         });
     }
@@ -161,7 +169,7 @@ pub(super) fn value_text(
     {
         return Ok(ValueText { text, is_exact: true });
     }
-    let count = digits.clamp(1, VALUE_DIGITS_MAX);
+    let count = rules.digits().clamp(1, VALUE_DIGITS_MAX);
     // A rough enclosure would not give the digits.
     if value.has_limit() {
         enclose_value(work, value, limits.limit_bits())?;
@@ -171,7 +179,7 @@ pub(super) fn value_text(
         && let Ok(LeadingDigits::Boundary(decimal)) =
             try_leading_digits(work, value, count, limits.limit_bits())?
     {
-        return Ok(ValueText { text: decimal.text("…"), is_exact: false });
+        return Ok(ValueText { text: boundary_text(&decimal, rules.answers), is_exact: false });
     }
     let leading = leading_digits(work, value, count, limits.last_bits);
     if work.has_fallen_short && !is_settled(work, value, &leading, count)? {
@@ -181,10 +189,20 @@ pub(super) fn value_text(
         (LeadingDigits::Boundary(decimal), TermValue::Exact(exact)) => {
             truncate_near_boundary(work, decimal, exact)?.text("…")
         }
-        (LeadingDigits::Truncated(decimal) | LeadingDigits::Boundary(decimal), _) => decimal.text("…"),
+        (LeadingDigits::Boundary(decimal), _) => boundary_text(&decimal, rules.answers),
+        (LeadingDigits::Truncated(decimal), _) => decimal.text("…"),
         (LeadingDigits::Zero, _) => "0…".to_owned(),
     };
     Ok(ValueText { text, is_exact: false })
+}
+
+/// Formats a round number that the value cannot be told from. The value may lie on either side of it.
+fn boundary_text(boundary: &Decimal, version: Version) -> String {
+    if version.says_only_what_is_known() {
+        format!("{ROUNDED}{}", boundary.text(""))
+    } else {
+        boundary.text("…")
+    }
 }
 
 /// Returns whether more work would add nothing that the answer shows. Zero must then be proven to `count` places.

@@ -24,6 +24,7 @@ use super::{
     truth::Truth,
     value::{StackValue, TermValue},
     variables::Variables,
+    wording::worded,
     work::{EvalStop, check_held, malformed, refuse},
 };
 use crate::words::STEP_UNITS;
@@ -113,7 +114,7 @@ impl<'a> Evaluator<'a> {
     pub(super) fn value_text(&mut self, start: CodeAddress) -> Result<ValueText, EvalStop> {
         let value = self.value(start)?.into_term();
         let Arithmetic { work, rules, limits, .. } = &mut self.arithmetic;
-        value_text(work, &value, rules.digits(), *limits).map_err(|stop| self.advise(stop, None))
+        value_text(work, &value, *rules, *limits).map_err(|stop| self.advise(stop, None))
     }
 
     /// Evaluates the constants of a scan, each of which sees those before it. Threads may share the values. A
@@ -137,7 +138,8 @@ impl<'a> Evaluator<'a> {
             let StackValue::General(value) = constant else { continue };
             for part in value.parts() {
                 if let TermValue::Enclosed(term) = part {
-                    self.arithmetic.sharing.narrow(&mut self.arithmetic.work, term)?;
+                    let narrowed = self.arithmetic.sharing.narrow(&mut self.arithmetic.work, term);
+                    narrowed.map_err(|stop| self.word(stop))?;
                 }
             }
         }
@@ -147,7 +149,7 @@ impl<'a> Evaluator<'a> {
 
     /// Adds a value to the evidence.
     pub(super) fn absorb(&mut self, value: &StackValue) -> Result<(), EvalStop> {
-        self.evidence.side(&mut self.arithmetic, value)
+        self.evidence.side(&mut self.arithmetic, value).map_err(|stop| self.word(stop))
     }
 
     pub(super) fn spent_units(&self) -> u64 {
@@ -652,13 +654,18 @@ impl<'a> Evaluator<'a> {
         Ok(())
     }
 
-    /// Rewords a refusal for work, so that it says which factor would do. `address` is that of the refused operation.
+    /// Words a refusal as this version of answers does. Each refusal of an operation passes here before it leaves.
+    fn word(&self, stop: EvalStop) -> EvalStop {
+        worded(self.arithmetic.rules.answers, stop)
+    }
+
+    /// Like [`Self::word`], and suggests a factor in a refusal for work. `address` is that of the refused operation.
     #[cold]
     fn advise(&self, stop: EvalStop, address: Option<CodeAddress>) -> EvalStop {
         let rules = self.arithmetic.rules;
         let (EvalStop::Refused(_), Some(denied_charge)) = (&stop, self.arithmetic.work.denied_charge())
         else {
-            return stop;
+            return self.word(stop);
         };
         if !history::takes_work_factor(rules.answers) {
             return stop;
@@ -671,6 +678,6 @@ impl<'a> Evaluator<'a> {
             spent_before_iteration: self.loops.spent_before_iteration(),
             later_reducers: address.map_or(0, |address| self.code.reducers_after(address)),
         };
-        refuse(RefusalKind::Work, situation.message())
+        self.word(refuse(RefusalKind::Work, situation.message()))
     }
 }

@@ -48,7 +48,7 @@
 //! # Work
 //!
 //! A work budget refuses an expensive operation before it runs, with the same refusal on every machine (`work`). The
-//! refusal estimates which factor of work would do (`advice`). Steps on small integers have the flat costs of
+//! refusal estimates which factor of work may do (`advice`). Steps on small integers have the flat costs of
 //! [`crate::words`]. In addition, a reducer costs a step each time that the bounds of a variable are evaluated, for each
 //! value of a variable other than the last, and for each term that it combines. A list also pays for its values when it
 //! begins (`lists`).
@@ -113,6 +113,7 @@ mod truth;
 mod value;
 mod variables;
 mod wide;
+mod wording;
 mod work;
 
 use arithmetic::control::{Cancelled, Control};

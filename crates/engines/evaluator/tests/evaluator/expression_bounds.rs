@@ -101,7 +101,7 @@ fn a_message_names_the_value_the_limit_and_the_remedy() {
             "(10^9)!",
             "`1000000000!` could need 29000000001 bits, more than the limit of 33554432; make the numbers smaller",
         ),
-        ("(1/2)!", "`factorial` needs integers, but got (1/2); round it with floor or ceil"),
+        ("gcd(1/2, 2)", "`gcd` needs integers, but got (1/2); round it with floor or ceil"),
         (
             "(2^1000)!",
             "`(an integer of 1001 bits)!` could need more than 2^63 bits, more than the limit of 33554432; make the numbers smaller",

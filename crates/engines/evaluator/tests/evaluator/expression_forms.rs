@@ -344,7 +344,7 @@ fn a_step_on_wide_integers_keeps_its_bound() {
 }
 
 #[test]
-fn the_work_that_a_refusal_names_is_enough_and_not_far_more() {
+fn the_estimated_work_for_a_regular_range_is_enough_and_not_far_more() {
     for body in [
         "sum(k in 1..=800000: k^2) > 0",
         "sum(k in 1..=2000000: k % 7) > 0",
@@ -360,7 +360,7 @@ fn the_work_that_a_refusal_names_is_enough_and_not_far_more() {
         "powmod(3, 10^1500, 10^1500 + 1) >= 0",
     ] {
         let refusal = refusal_at_point(body, 1).unwrap_or_else(|| panic!("{body}"));
-        assert_eq!(words(&refusal), Words::EstimatedWork, "{body}");
+        assert_eq!(words(&refusal), Words::TryEstimatedWork, "{body}");
         let work = advised_work(&refusal);
         assert_eq!(refusal_at_point(body, work), None, "{body}");
         assert!(work <= 20 || refusal_at_point(body, work / 20).is_some(), "{body}: {work}");

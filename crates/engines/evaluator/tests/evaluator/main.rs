@@ -16,4 +16,5 @@ mod requests;
 mod scans;
 mod shared_lines;
 mod sieves;
+mod wording;
 mod words;

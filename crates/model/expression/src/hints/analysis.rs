@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::{Hint, is_after_operand, word_at};
+use super::{Hint, grouping_advice, is_after_operand, word_at};
 use crate::{ErrorCause, ParseError, grammar::values::has_several_arguments};
 
 pub(super) const INTEGRAL: &str =
@@ -32,21 +32,36 @@ pub(super) const NAMES: &[(&str, &str)] = &[
     ("arsinh arcsinh", "write `asinh(x)`"),
     ("hurwitz hurwitzzeta hurwitz_zeta zetahurwitz", "write `zeta(z, a)`"),
     ("ellipk elliptick ellk elliptic_kc", "write `elliptic_k(m)`, where m is the square of the modulus k"),
-    ("ellipe elliptice elle elliptic_ec", "write `elliptic_e(m)`, where m is the square of the modulus k"),
-    ("ellipf ellipticf elliptic_f ellipkinc", "write `integral(t in 0..x: 1 / sqrt(1 - m*sin(t)^2))`"),
+    (
+        "ellipe elliptice elle elliptic_ec",
+        "write `elliptic_e(m)` for the complete integral, where m is the square of the modulus k",
+    ),
+    (
+        "ellipf ellipticf elliptic_f ellipkinc",
+        "write `integral(t in 0..x: 1 / sqrt(1 - m*sin(t)^2))`, where x is the amplitude, and m the square of the modulus k",
+    ),
+    (
+        "ellippi ellipticpi elliptic_pi",
+        "write `integral(t in 0..pi/2: 1 / ((1 - n*sin(t)^2) * sqrt(1 - m*sin(t)^2)))` for the complete integral",
+    ),
+    ("elliprg carlsonrg carlson_rg", "there is no function for it; write it with `integral`"),
     ("elliprf carlsonrf", "write `carlson_rf(x, y, z)`"),
     ("elliprd carlsonrd", "write `carlson_rd(x, y, z)`"),
     ("elliprj carlsonrj", "write `carlson_rj(x, y, z, a)`"),
     ("elliprc carlsonrc carlson_rc", "write `carlson_rf(x, y, y)`"),
-    ("besselj jv jn j0 j1", "write `bessel_j(n, x)`, with the order first"),
+    ("besselj jv", "write `bessel_j(n, x)`, with the order first"),
+    ("jn", "write `bessel_j(n, x)`, or for the spherical function `sqrt(pi / (2*x)) * bessel_j(n + 1/2, x)`"),
+    ("j0", "write `bessel_j(0, x)`"),
+    ("j1", "write `bessel_j(1, x)`"),
     (
-        "besseli besselk bessely bessel_i bessel_k bessel_y",
+        "besseli besselk bessely bessel_h bessel_i bessel_k bessel_y",
         "the only Bessel function is `bessel_j`; write this one with `integral` or `hypergeometric`",
     ),
     (
-        "hyp2f1 hypergeometric2f1 hyp3f2 hyper hypergeom hypergeometricpfq",
+        "hyp2f1 hypergeometric2f1 hyper hypergeom hypergeometricpfq",
         "write `hypergeometric([a, b], [c], z)`, with the upper parameters first",
     ),
+    ("hyp3f2", "write `hypergeometric([a, b, c], [m, n], z)`"),
     ("hyp1f1 hypergeometric1f1", "write `hypergeometric([a], [b], z)`"),
     ("hyp0f1 hypergeometric0f1", "write `hypergeometric([], [b], z)`"),
     (
@@ -62,7 +77,7 @@ pub(super) const NAMES: &[(&str, &str)] = &[
         "eta",
         "write `dedekind_eta(tau)` for Dedekind's function, or `(1 - 2^(1 - s)) * zeta(s)` for Dirichlet's",
     ),
-    ("polylog", "write `sum(k in 1..: z^k / k^n)`"),
+    ("polylog", "write `sum(k in 1..: z^k / k^n)` where that converges"),
 ];
 
 pub(super) fn is_infinity(word: &str) -> bool {
@@ -84,9 +99,9 @@ pub(super) fn name_remedy(text: &str, bound: &[&str], error: &ParseError) -> Opt
         "int" | "Int" if has_several_arguments(rest) => Some(INTEGRAL.to_owned()),
         "I" if !is_defined && !bound.contains(&"i") => Some(IMAGINARY_UNIT.to_owned()),
         _ if word.starts_with("int_") && rest.starts_with(['^', '{']) => Some(INTEGRAL.to_owned()),
-        _ => {
-            product_with_unit(word, bound).filter(|_| !is_defined).map(|product| format!("write `{product}`"))
-        }
+        _ => product_with_unit(word, bound)
+            .filter(|_| !is_defined)
+            .map(|product| format!("write `{product}`{}", grouping_advice(text, error.span.end))),
     }
 }
 
@@ -117,7 +132,10 @@ pub(super) fn hint(text: &str, bound: &[&str], offset: usize) -> Option<Hint> {
         _ => return None,
     };
     let span = operand.start..end;
-    Some(Hint { span, remedy: format!("write `{}*{factor}`", &text[operand]) })
+    Some(Hint {
+        span,
+        remedy: format!("write `{}*{factor}`{}", &text[operand], grouping_advice(text, offset)),
+    })
 }
 
 /// Returns the number or the name before `offset`. It is empty after a parenthesis.

@@ -92,6 +92,18 @@ fn is_after_operand(text: &str, offset: usize) -> bool {
     before.ends_with(ends_operand) && !before.ends_with("..") && !KEYWORDS.contains(&word)
 }
 
+/// Returns what a remedy must add if it makes a product of the operand that ends at `offset`. After `^` or `/`, a `*`
+/// ends the exponent or the divisor: `e^2*pi` is not what `e^2pi` may mean.
+fn grouping_advice(text: &str, offset: usize) -> &'static str {
+    let is_part = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, '_' | '.');
+    let before = text[..offset].trim_end().trim_end_matches(is_part).trim_end_matches([' ', '-']);
+    if before.ends_with(['^', '/', '%']) {
+        "; put the product in parentheses if all of it is the exponent or the divisor"
+    } else {
+        ""
+    }
+}
+
 /// Returns the word that starts at `offset`.
 fn word_at(text: &str, offset: usize) -> Option<&str> {
     let rest = &text[offset..];

@@ -7,63 +7,109 @@ use super::{
         Function, IterationResult, LimitKind, NamedConstant, ParseError, Reducer,
         grammar::{analysis::HYPERGEOMETRIC, token::shortened, values::LIST_WORDS},
     },
-    CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, analysis, is_after_operand, is_header, word_at,
+    CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, analysis, grouping_advice, is_after_operand, is_header, word_at,
 };
 use crate::error::ErrorCause;
 
+const ROUND: &str = "write `round(x)` unless x lies halfway between two integers; there it rounds up, and other systems differ";
+const XOR: &str = "write `bit_xor(a, b)` for bits, and `!=` between two truths";
+
 /// Each entry holds space-separated lowercase names and their remedy.
+///
+/// A remedy has the function's value wherever Quorate answers it, or else says for which arguments it has. A name that is
+/// one typing error away from another function needs an entry, so that the other one is not suggested.
 const NAMES: &[(&str, &str)] = &[
-    ("log10 lg", "write `log(x)`, which is to base 10"),
+    ("log10", "write `log(x)`, which is to base 10"),
+    ("lg", "write `log(x)` for base 10, or `log(x, 2)` for base 2"),
     ("log2 lb ld", "write `log(x, 2)`"),
-    ("loge logn", "write `ln(x)`"),
+    ("loge", "write `ln(x)`"),
+    ("logn logb", "write `log(x, b)` for the logarithm to base b, or `ln(x)` for the natural one"),
     ("log1p", "write `ln(1 + x)`"),
     ("expm1", "write `exp(x) - 1`"),
-    ("pow power", "write `x^y`"),
+    ("pow power", "write `x^y`, or `powmod(x, y, m)` with a modulus"),
     ("sqr square", "write `x^2`"),
-    ("cbrt", "write `root(x, 3)`"),
-    ("nthroot surd", "write `root(x, n)`"),
-    ("hypot", "write `sqrt(x^2 + y^2)`"),
+    ("cbrt", "write `root(x, 3)`, which is the real root if x is real"),
+    ("nthroot surd", "write `root(x, n)`, which is the real root if x is real"),
+    ("hypot", "write `sqrt(abs(x)^2 + abs(y)^2)`"),
     ("arcsin", "write `asin(x)`"),
     ("arccos", "write `acos(x)`"),
-    ("arctan arctg atg", "write `atan(x)`"),
+    ("arctan arctg atg", "write `atan(x)`, or `im(ln(x + y*i))` for the angle of the point (x, y)"),
     ("tg", "write `tan(x)`"),
-    ("cot cotan ctg", "write `1 / tan(x)`"),
+    ("cot cotan ctg", "write `cos(x) / sin(x)`"),
     ("sec", "write `1 / cos(x)`"),
+    ("sech", "write `1 / cosh(x)`"),
+    ("csch cosech", "write `1 / sinh(x)`"),
+    ("asec arcsec", "write `acos(1 / x)`"),
+    ("acsc arccsc", "write `asin(1 / x)`"),
     ("csc cosec", "write `1 / sin(x)`"),
     ("sh", "write `sinh(x)`"),
     ("ch", "write `cosh(x)`"),
     ("th", "write `tanh(x)`"),
-    ("acosh arcosh arccosh", "write `ln(x + sqrt(x^2 - 1))`"),
-    ("atanh artanh arctanh", "write `ln((1 + x) / (1 - x)) / 2`"),
-    ("atan2", "write `atan(y / x)` where x is positive, and otherwise `im(ln(x + y*i))`"),
+    ("acosh arcosh arccosh", "write `ln(x + sqrt(x + 1) * sqrt(x - 1))`"),
+    ("atanh artanh arctanh", "write `(ln(1 + x) - ln(1 - x)) / 2`"),
+    ("acoth arcoth arccoth", "write `(ln(1 + 1/x) - ln(1 - 1/x)) / 2`"),
+    ("asech arsech arcsech", "write `ln(1/x + sqrt(1/x + 1) * sqrt(1/x - 1))`"),
+    ("acsch arcsch arccsch", "write `asinh(1 / x)`"),
+    (
+        "atan2 arctan2",
+        "write `im(ln(x + y*i))` for the angle of the point (x, y); most systems take y first, and spreadsheets x",
+    ),
     ("radians deg2rad", "write `x * pi / 180`"),
     ("degrees rad2deg", "write `x * 180 / pi`"),
     ("fabs", "write `abs(x)`"),
-    ("int trunc truncate integerpart", "write `floor(x)`, which rounds down below zero, too"),
-    ("rint nint", "write `round(x)`"),
-    ("frac fractionalpart", "write `x - floor(x)`"),
+    ("trunc truncate integerpart", "write `if(x < 0, ceil(x), floor(x))`"),
+    (
+        "int",
+        "write `if(x < 0, ceil(x), floor(x))` to round towards zero, or `floor(x)` to round down, as spreadsheets do",
+    ),
+    ("rint nint", ROUND),
+    ("frac fractionalpart", "write `x - floor(x)` for x >= 0; below zero, some systems take `x - ceil(x)`"),
     ("ceiling", "write `ceil(x)`"),
-    ("mod rem modulo remainder fmod", "write `a % b`"),
-    ("div quo quot quotient idiv", "write `a // b`"),
+    ("mod modulo", "write `a % b`, which has the sign of b"),
+    (
+        "rem fmod",
+        "write `a % b` for a >= 0 and b > 0; for other signs the systems differ, and `%` has the sign of b",
+    ),
+    (
+        "remainder",
+        "write `a % b` if the quotient is to be rounded down; in C and in Python's `math` it is rounded to the nearest",
+    ),
+    (
+        "div quo quot quotient idiv",
+        "write `a // b` for a >= 0 and b > 0; for other signs the systems differ, and `//` rounds down",
+    ),
     ("powermod power_mod modpow pow_mod mod_pow modexp", "write `powmod(a, b, m)`"),
     ("igcd gcf hcf ggt", "write `gcd(a, b)`"),
     ("ilcm kgv", "write `lcm(a, b)`"),
     ("fact fac", "write `factorial(n)`"),
+    ("factorial2 doublefactorial", "write `product(k in 1..=n if (n - k) % 2 == 0: k)` for n >= -1"),
+    ("subfactorial", "write `factorial(n) * sum(k in 0..=n: (-1)^k / factorial(k))`"),
     ("binom comb combin ncr choose nchoosek", "write `binomial(n, k)`"),
-    ("perm permut npr", "write `factorial(n) / factorial(n - k)`"),
+    ("perm permut npr", "write `binomial(n, k) * factorial(k)` for n >= 0"),
     ("fibonacci", "write `fib(n)`"),
-    ("primeq isprime ispseudoprime is_pseudoprime isprobableprime prime_test", "write `is_prime(n)`"),
+    ("isprime ispseudoprime is_pseudoprime isprobableprime prime_test", "write `is_prime(n)`"),
+    ("primeq", "write `is_prime(abs(n))`"),
     ("fsum summation total vecsum", SUM),
     ("prod vecprod", PRODUCT),
     ("sumdiv divisorsum fordiv", "write `sum(d in divisors(n): d^2)`"),
-    ("proper_divisors", "write `sum(d in divisors(n) if d < n: d)`"),
-    ("primorial prodeuler", "write `product(p in 2..=n if is_prime(p): p)`"),
-    ("harmonic harmonicnumber", "write `sum(k in 1..=n: 1/k)`"),
+    ("proper_divisors", "write `sum(d in divisors(n) if d < n: d)` for their sum"),
+    (
+        "primorial prodeuler",
+        "write `product(p in 2..=n if is_prime(p): p)` for the primes up to n, or `product(k in 1..=n: prime(k))` for the first n primes",
+    ),
+    (
+        "harmonic harmonicnumber",
+        "write `sum(k in 1..=n: 1/k)` for an integer n >= 0, with `1/k^r` for the order r",
+    ),
     ("any anytrue", "write `exists(k in 1..=n: is_prime(k))`"),
     ("alltrue forall every", "write `all(k in 1..=n: k^2 >= k)`"),
     ("countif", "write `count(k in 1..=n: is_prime(k))`"),
     ("len length", "write `count(k in 1..=n: is_prime(k))`, or `ilog(n, 10) + 1` for the number of digits"),
-    ("forprime primerange primes forcomposite", "write `for p in 2..=n if is_prime(p): p > 1`"),
+    (
+        "forprime primerange primes",
+        "write `for p in 2..=n if is_prime(p): p > 1` for the primes up to and including n",
+    ),
+    ("forcomposite", "write `for k in 4..=n if not is_prime(k): k > 1`"),
     ("forvec forstep do table", "write `for a in 1..=n, b in a..=n if b % 2 == 1: a <= b`"),
     ("select filter cases", "write `find k in 1..=n: is_prime(k)`"),
     ("selectfirst next", "write `first(k in n..: is_prime(k))`"),
@@ -78,14 +124,20 @@ const NAMES: &[(&str, &str)] = &[
     ("lim limit diff derivative", CALCULUS),
     ("minimum vecmin", "write `min(a, b)`, or `min(k in 1..=n: k^2)` over a range"),
     ("maximum vecmax", "write `max(a, b)`, or `max(k in 1..=n: k^2)` over a range"),
-    ("sign sgn signum", "write `x / abs(x)`"),
-    ("sinc", "write `sin(x) / x`"),
+    ("sign sgn signum", "write `if(x == 0, 0, x / abs(x))`"),
+    (
+        "sinc",
+        "write `sin(x) / x` for x other than 0, or `sin(pi*x) / (pi*x)` for the function of NumPy and MATLAB",
+    ),
     ("average avg mean", "write the sum over the count, as in `(1 + 2 + 3) / 3`"),
     (
         "factor factors factorint factorize factorise factorinteger ifactor primefactors primedivisors",
         "write `find p in prime_factors(n): p > 1` for the primes, and `valuation(n, p)` for an exponent",
     ),
-    ("nextprime", "write `next_prime(n)`, which is the smallest prime above n"),
+    (
+        "nextprime",
+        "write `next_prime(n)` for the smallest prime above n, or `next_prime(n - 1)` to include n, as PARI/GP does",
+    ),
     ("prevprime prev_prime previousprime", "write `previous_prime(n)`, which is the largest prime below n"),
     ("precprime", "write `previous_prime(n + 1)` for the largest prime up to n"),
     ("nthprime nth_prime ithprime", "write `prime(n)`"),
@@ -98,13 +150,15 @@ const NAMES: &[(&str, &str)] = &[
     ("numbpart npartitions partition partitionsp", "write `partitions(n)`"),
     ("sqrtnint integer_nthroot", "write `iroot(n, k)`"),
     ("logint integer_log", "write `ilog(n, b)`"),
+    ("ilog2", "write `ilog(n, 2)`"),
+    ("ilog10", "write `ilog(n, 10)`"),
     ("ispower perfect_power is_perfect_power", "write `is_power(n, k)`, which tests for a k-th power"),
     ("multiplicity integerexponent", "write `valuation(n, b)`, with the number before the prime"),
     ("numer", "write `numerator(x)`"),
     ("denom", "write `denominator(x)`"),
-    ("integerdigits", "write `sum(d in digits(n): d^2)`"),
-    ("fromdigits", "write `last(d in digits(n) with r = 0 then 10*r + d: r)`"),
-    ("hammingweight popcount bit_count", "write `digit_sum(n, 2)`"),
+    ("integerdigits", "write `sum(d in digits(n): d^2)` or another form that runs over the digits"),
+    ("fromdigits", "write `last(d in [1, 2, 3] with r = 0 then 10*r + d: r)`"),
+    ("hammingweight popcount bit_count", "write `digit_sum(n, 2)`, which ignores the sign"),
     ("kroneckersymbol kronecker_symbol", "write `kronecker(a, n)`"),
     ("primepi", "write `prime_pi(n)`"),
     ("eulerphi euler_phi", "write `totient(n)`"),
@@ -112,47 +166,78 @@ const NAMES: &[(&str, &str)] = &[
     ("divisorsigma divisor_sigma", "write `sigma(n, k)`, with the number before the power"),
     ("moebiusmu mobius mobiusmu mu", "write `moebius(n)`"),
     ("issquare squareq is_perfect_square", "write `is_square(n)`"),
-    ("issquarefree squarefreeq is_squarefree", "write `moebius(n) != 0`"),
+    ("issquarefree squarefreeq is_squarefree", "write `n != 0 and moebius(abs(n)) != 0`"),
     ("evenq", "write `n % 2 == 0`"),
     ("oddq", "write `n % 2 == 1`"),
     ("coprimeq", "write `gcd(a, b) == 1`"),
     ("sqrtint integer_sqrt", "write `isqrt(n)`"),
-    ("jacobisymbol jacobi_symbol legendre legendre_symbol", "write `jacobi(a, n)`, for an odd positive n"),
+    ("jacobisymbol jacobi_symbol legendre_symbol", "write `jacobi(a, n)`, for an odd positive n"),
+    (
+        "legendre",
+        "write `jacobi(a, n)` for Legendre's symbol, or `hypergeometric([-n, n + 1], [1], (1 - x) / 2)` for his polynomial",
+    ),
     ("sumdigits digitsum", "write `digit_sum(n)`, or `digit_sum(n, b)` in base b"),
-    ("bernfrac bernreal bernoullib", "write `bernoulli(n)`"),
+    ("bernfrac bernreal bernoullib", "write `bernoulli(n)` for the number; `bernoulli(1)` is -1/2"),
     ("bitand", "write `bit_and(a, b)`"),
     ("bitor", "write `bit_or(a, b)`"),
-    ("bitxor xor", "write `bit_xor(a, b)`"),
-    ("psi polygamma", "write `digamma(x)`"),
-    ("lngamma loggamma lgamma", "write `ln(gamma(x))`"),
-    ("beta", "write `gamma(a) * gamma(b) / gamma(a + b)`"),
+    ("bitxor", "write `bit_xor(a, b)`"),
+    ("xor", XOR),
+    (
+        "psi polygamma",
+        "write `(-1)^(n + 1) * factorial(n) * zeta(n + 1, x)` for an order n >= 1, and `digamma(x)` only for the order 0, which is the default",
+    ),
+    ("trigamma", "write `zeta(2, x)`"),
+    ("rgamma", "write `1 / gamma(x)`, except at the poles of `gamma`, where it is 0"),
+    (
+        "lngamma loggamma lgamma gammaln",
+        "write `ln(gamma(x))` only for a real x > 0; elsewhere `ln(abs(gamma(x)))` is its real part",
+    ),
+    ("beta", "write `gamma(a) * gamma(b) / gamma(a + b)` for Euler's function of two arguments"),
     ("erfc", "write `1 - erf(x)`"),
+    ("erfi", "write `2 / sqrt(pi) * x * hypergeometric([1/2], [3/2], x^2)`"),
+    ("si sinintegral", "write `x * hypergeometric([1/2], [3/2, 3/2], -x^2 / 4)` for the sine integral"),
+    ("ei expi expintegralei", "write `li(exp(x))` for the exponential integral of a real x"),
+    ("zetac", "write `zeta(x) - 1`"),
     ("logintegral", "write `li(x)`"),
     ("arithmeticgeometricmean", "write `agm(a, b)`"),
     ("solve roots", "equations are not solved; put in a number, and compare with `==`"),
     ("exp2", "write `2^x`"),
-    ("coth", "write `1 / tanh(x)`"),
-    ("acot", "write `atan(1 / x)`"),
+    ("coth", "write `cosh(x) / sinh(x)`"),
+    (
+        "acot arccot",
+        "write `atan(1 / x)` for x other than 0, or `pi/2 - atan(x)` for the branch from 0 to pi",
+    ),
     ("sind cosd tand", "angles are in radians; write `sin(x * pi / 180)` and the like"),
+    ("asind acosd atand", "angles are in radians; write `asin(x) * 180 / pi` and the like"),
     ("add", "write `a + b`: there is no function for it"),
     ("mul", "write `a * b`: there is no function for it"),
-    ("range", "a range is written `for n in 1..=10: …`"),
+    ("range", "a range is written `for n in 1..10: …` without its end, and `1..=10` with it"),
     ("tau", "write `2 * pi`, or `divisor_count(n)` for the number of divisors"),
     ("goldenratio golden_ratio golden", "write `phi`"),
-    ("eulergamma euler", "write `euler_gamma`"),
+    ("eulergamma", "write `euler_gamma`"),
+    (
+        "euler",
+        "write `euler_gamma` for Euler's constant 0.577…, `e` for 2.718…, or `totient(n)` for his function",
+    ),
     ("m_pi", "write `pi`"),
     ("m_e", "write `e`"),
     ("true", "write `1 == 1`"),
     ("false", "write `1 == 0`"),
 ];
 
-/// Our own words, which other software capitalizes and gives other arguments. The format is that of `NAMES`.
+/// Our own words, which other software capitalizes and gives other arguments or values. The format is that of `NAMES`.
 const CAPITALIZED: &[(&str, &str)] = &[
     ("sum", SUM),
     ("product", PRODUCT),
     ("integral", analysis::INTEGRAL),
     ("re", "write `re(z)`"),
     ("im", "write `im(z)`"),
+    (
+        "log",
+        "write `ln(x)` for the natural logarithm, `log(x)` for base 10, or `log(x, b)` with the base last",
+    ),
+    ("li", "write `li(x)` for the logarithmic integral from 0, or `li(x) - li(2)` for that from 2"),
+    ("round", ROUND),
     ("divisors", "write `sum(d in divisors(n): d^2)`"),
     ("first", "write `first(k in n..: is_prime(k))`"),
     ("count", "write `count(k in 1..=n: is_prime(k))`"),
@@ -162,18 +247,19 @@ const CAPITALIZED: &[(&str, &str)] = &[
 
 /// Words used as infix operators, in the same format as `NAMES`.
 const OPERATORS: &[(&str, &str)] = &[
-    ("mod rem modulo", "write `%`"),
-    ("div idiv quot", "write `//`"),
+    ("mod modulo", "write `%`, whose result has the sign of its right side"),
+    ("rem", "write `%` between positive numbers; its result has the sign of its right side"),
+    ("div idiv quot", "write `//` between positive numbers; it always rounds down"),
     ("x times", "write `*`"),
     ("plus", "write `+`"),
     (
         "km cm mm mi miles ft feet inch inches kg lb lbs oz mph hours minutes seconds",
-        "there are no units; write the numbers alone",
+        "there are no units; convert the numbers to one unit, and write them alone",
     ),
     ("dx dy dz dt du", "remove it: the variable stands in front, as in `integral(x in 0..1: x^2)`"),
     ("minus", "write `-`"),
     ("choose", "write `binomial(n, k)`"),
-    ("xor", "write `bit_xor(a, b)`"),
+    ("xor", XOR),
     ("if else", "write `if(n < 0, -n, n)`, with the condition first"),
     ("is eq equals", "write `==`"),
     ("iff", "write `==`, with each comparison beside it in parentheses"),
@@ -236,6 +322,10 @@ fn known_names<'n>(bound: &[&'n str]) -> Vec<&'n str> {
     names
 }
 
+fn foreign_remedy(word: &str) -> Option<&'static str> {
+    [NAMES, analysis::NAMES, CAPITALIZED].iter().find_map(|table| find_remedy(table, word))
+}
+
 fn find_remedy(table: &[(&str, &'static str)], word: &str) -> Option<&'static str> {
     let lower = word.to_ascii_lowercase();
     let is_in = |names: &str| names.contains(&lower) && names.split(' ').any(|name| name == lower);
@@ -266,15 +356,16 @@ fn unknown_name_remedy(text: &str, bound: &[&str], span: &Range<usize>) -> Optio
     }
     let rest = &text[span.end..];
     if let Some(member) = rest.strip_prefix('.').filter(|member| word_at(member, 0).is_some()) {
-        return Some(format!("leave out `{}.`, and write `{}`", shortened(word), shortened(member)));
+        // Our function of the same name may have another value, as `log` has.
+        let remedy = word_at(member, 0).and_then(foreign_remedy);
+        let remedy = remedy.map_or_else(|| format!("write `{}`", shortened(member)), str::to_owned);
+        return Some(format!("leave out `{}.`, and {remedy}", shortened(word)));
     }
     let subject = rest.trim_end_matches(['?', ' ']).trim_end_matches(" number").strip_suffix(" prime");
     if let Some(subject) = subject.filter(|_| word.eq_ignore_ascii_case("is")) {
         return Some(format!("write `is_prime({})`", shortened(subject.trim_end_matches(" a").trim())));
     }
-    if let Some(remedy) =
-        [NAMES, analysis::NAMES, CAPITALIZED].iter().find_map(|table| find_remedy(table, word))
-    {
+    if let Some(remedy) = foreign_remedy(word) {
         return Some(remedy.to_owned());
     }
     if rest.trim_start().strip_prefix('=').is_some_and(|after| !after.starts_with('=')) && bound.is_empty() {
@@ -322,7 +413,8 @@ pub(super) fn hint(text: &str, bound: &[&str], offset: usize) -> Option<Hint> {
         if let Some(remedy) = function {
             return Some(Hint { span: start..end, remedy: remedy.to_owned() });
         }
-        return Some(Hint { span: offset..end, remedy: "write `*` before it for a product".to_owned() });
+        let remedy = format!("write `*` before it for a product{}", grouping_advice(text, offset));
+        return Some(Hint { span: offset..end, remedy });
     }
     let word = word_at(text, offset)?;
     let span = offset..offset + word.len();
@@ -330,7 +422,9 @@ pub(super) fn hint(text: &str, bound: &[&str], offset: usize) -> Option<Hint> {
         let angle = &before[before
             .trim_end_matches(|character: char| character.is_ascii_alphanumeric() || character == '.')
             .len()..];
-        return Some(Hint { span, remedy: format!("write `{angle} * pi / 180`: angles are in radians") });
+        let remedy =
+            format!("write `{angle} * pi / 180`: angles are in radians{}", grouping_advice(text, offset));
+        return Some(Hint { span, remedy });
     }
     // `x` means multiplication only between two operands.
     let is_between = text[span.end..]
@@ -361,7 +455,7 @@ pub(super) fn hint(text: &str, bound: &[&str], offset: usize) -> Option<Hint> {
     } else {
         format!("write `{operand}*{word}` for a product")
     };
-    is_factor.then_some(Hint { span: start..span.end, remedy })
+    is_factor.then(|| Hint { span: start..span.end, remedy: remedy + grouping_advice(text, offset) })
 }
 
 pub(super) fn catalogue() -> impl Iterator<Item = (String, &'static str)> {

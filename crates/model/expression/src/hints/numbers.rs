@@ -46,12 +46,7 @@ fn remedy(number: &str) -> Option<String> {
     let digits: Vec<&str> = number.split(SEPARATORS).collect();
     let separators: Vec<char> = number.chars().filter(|character| !character.is_ascii_digit()).collect();
     let (last, others) = separators.split_last()?;
-    let groups = |digits: &[&str]| {
-        let (first, others) = digits.split_first()?;
-        let are_groups =
-            first.len() <= THOUSANDS_DIGITS && others.iter().all(|group| group.len() == THOUSANDS_DIGITS);
-        are_groups.then(|| digits.join("_"))
-    };
+    let groups = |digits: &[&str]| are_thousands(digits).then(|| digits.join("_"));
     let all_equal = |separators: &[char]| separators.iter().all(|separator| *separator == separators[0]);
     let (fraction, whole) = digits.split_last()?;
     if all_equal(&separators) {
@@ -82,9 +77,14 @@ pub(super) fn parse_foreign_integer(text: &str) -> Option<u64> {
         return factor.parse::<u64>().ok()?.checked_mul(power);
     }
     let groups: Vec<&str> = text.split(SEPARATORS).collect();
-    let (first, others) = groups.split_first()?;
-    let are_groups = first.len() <= THOUSANDS_DIGITS
-        && !others.is_empty()
-        && others.iter().all(|group| group.len() == THOUSANDS_DIGITS);
-    are_groups.then(|| groups.concat().parse().ok()).flatten()
+    (groups.len() > 1 && are_thousands(&groups)).then(|| groups.concat().parse().ok()).flatten()
+}
+
+/// Returns whether these can be the groups of an integer. Those of `0,125` cannot.
+fn are_thousands(groups: &[&str]) -> bool {
+    groups.split_first().is_some_and(|(first, others)| {
+        first.len() <= THOUSANDS_DIGITS
+            && !first.starts_with('0')
+            && others.iter().all(|group| group.len() == THOUSANDS_DIGITS)
+    })
 }

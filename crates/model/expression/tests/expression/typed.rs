@@ -111,6 +111,15 @@ fn foreign_notation_gets_a_hint() {
         ("* 2 + 2 == 4", "remove the sign of the list"),
         ("1. 2 + 2 == 4", "no numbers before the lines of a list"),
         ("for n in 1..=9: 2n > 0", "cannot read `2n`: write `2*n`"),
+        ("1/2pi", "write `2*pi` for a product; put the product in parentheses if"),
+        ("6 / 2(1 + 2)", "for a product; put the product in parentheses if"),
+        ("e^-2i", "write `2*i`; put the product in parentheses if"),
+        ("let x = 2: e^ix", "write `i*x`; put the product in parentheses if"),
+        ("math.log(8)", "leave out `math.`, and write `ln(x)` for the natural logarithm"),
+        ("math.sqrt(8)", "leave out `math.`, and write `sqrt(8)`"),
+        ("Log[8]", "write `ln(x)` for the natural logarithm"),
+        ("0,125 > 0", "write a decimal point, `0.125`"),
+        ("pi ≈ 3.14", "write `abs(a - b) < 0.01` with your tolerance"),
     ] {
         let reported = message(text);
         assert!(reported.contains(expected_hint), "{text}: {reported}");

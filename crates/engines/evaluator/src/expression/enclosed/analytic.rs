@@ -7,7 +7,7 @@ use std::sync::{PoisonError, RwLock};
 
 use analysis::{Complex, Failure, Host, Interval, IntervalError, Problem, Table};
 use expression::Function;
-use job::expressions::RefusalKind;
+use job::{answers::Version, expressions::RefusalKind};
 use rug::Rational;
 
 use super::{EnclosedTerm, EnclosureResult, PRECISION_BITS_FIRST, PrecisionLimits, run_steps};
@@ -34,6 +34,7 @@ pub(in crate::expression) struct AnalyticTerm {
     pub(in crate::expression) inputs: Vec<EnclosedTerm>,
     pub(in crate::expression) exact_call: ExactCall,
     pub(in crate::expression) limits: PrecisionLimits,
+    pub(in crate::expression) answers: Version,
     pub(in crate::expression) held_bits: u64,
     pub(in crate::expression) remembered: RwLock<RememberedRectangle>,
 }
@@ -170,5 +171,9 @@ impl Host for TermHost<'_, '_> {
     fn call(&mut self, function: Function, arguments: &[Rational]) -> Result<Rational, Failure> {
         let value = (self.term.exact_call)(self.work, function, arguments);
         self.passed(value.and_then(|value| value.ok_or_else(malformed)))
+    }
+
+    fn marks_rounded_places(&self) -> bool {
+        self.term.answers.says_only_what_is_known()
     }
 }

@@ -58,7 +58,7 @@ fn a_refusal_names_the_place_and_the_reason() {
 
 #[test]
 fn a_value_has_its_proven_digits() {
-    assert_eq!(ask("integral(x in 0..1: 3*x)", 5), "1.5000…");
+    assert_eq!(ask("integral(x in 0..1: 3*x)", 5), "≈1.5000");
     assert_eq!(ask("sum(k in 1..: (-i)^k / k)", 5), "-0.34657… - 0.78539…*i");
     assert_eq!(ask("sum(k in 0..: (-400)^k / k!)", 5), "1.9151…e-174");
 }

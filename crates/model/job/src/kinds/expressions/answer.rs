@@ -54,7 +54,7 @@ pub enum Answer {
     },
     /// The value of an expression without a comparison.
     Value {
-        /// The full value if `exact`, otherwise truncated and followed by `…`.
+        /// The full value if `exact`, otherwise truncated and followed by `…`, or rounded and preceded by `≈`.
         text: String,
         exact: bool,
     },

@@ -28,7 +28,7 @@ pub enum RefusalKind {
     Size,
     /// Evaluation would exceed the work limit.
     Work,
-    /// For example, a division by zero or the logarithm of a negative number.
+    /// The expression has no value, or none that Quorate computes. The message says which.
     Undefined,
     /// An operand has the wrong type.
     Type,
@@ -235,6 +235,21 @@ words! {
     EllipticDomain = "an elliptic integral with m of 1 or more, a negative argument, or too many zeros",
     NearDomainEdge = "an argument that cannot be told from the edge of its function's domain",
     LowerHalfPlane = "a theta or eta function of a tau whose imaginary part is not positive",
+    // Sentences that replace some of the above from version 9 on.
+    TryEstimatedWork = "the expression needs more than the limit of {} units of work; try the key `work = {}` or \
+                        `ask --work {}`, which is an estimate and may be too little",
+    NotComputed = "Quorate cannot compute {}, although a value may exist",
+    NotComputedAsReal = "Quorate cannot compute {} with real numbers; where a function takes complex ones, add `0*i` to \
+                         its argument",
+    NotComputedNear = "Quorate cannot compute the body of the {} at or next to {} = {}, because of {}; check the formula, \
+                       or change the range",
+    NoRealValue = "`{}` of {} is not real; add `0*i` to the argument for the principal complex value",
+    NoRealLogarithm = "`log` to base {} needs complex numbers; add `0*i` to the base for the principal value",
+    OnlyOfReals = "Quorate computes `{}` only of real numbers, and got a complex one",
+    OnlyOfIntegers = "Quorate computes `{}` only of exact integers",
+    OnlyIntegerFactorials = "Quorate computes `factorial` only of exact integers; write `gamma(x + 1)` for another x",
+    OnlyIntegerDegrees = "the degree of a `root` must be an exact integer; write `x^(1/n)` for a positive x",
+    NegativeFibonacci = "Quorate cannot compute {}; write `(-1)^(n + 1) * fib(-n)` for a negative n",
 }
 
 impl Words {
