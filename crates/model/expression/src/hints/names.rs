@@ -109,7 +109,7 @@ const NAMES: &[(&str, &str)] = &[
         "forprime primerange primes",
         "write `for p in 2..=n if is_prime(p): p > 1` for the primes up to and including n",
     ),
-    ("forcomposite", "write `for k in 4..=n if not is_prime(k): k > 1`"),
+    ("forcomposite", "write `for k in 2..=n if not is_prime(k): k > 1`"),
     ("forvec forstep do table", "write `for a in 1..=n, b in a..=n if b % 2 == 1: a <= b`"),
     ("select filter cases", "write `find k in 1..=n: is_prime(k)`"),
     ("selectfirst next", "write `first(k in n..: is_prime(k))`"),
