@@ -17,4 +17,5 @@ mod requests;
 mod scans;
 mod shared_lines;
 mod sieves;
+mod wording;
 mod words;
