@@ -121,6 +121,7 @@ fn generated(statement: &str, variant: Variant) -> Result<SpecialisedKernel, Box
         hits: 1,
         answers: Version::NEWEST,
         requested: None,
+        looks_on: false,
     };
     task.last = task.scan().and_then(expression::Scan::positions).ok_or("no scan")? - 1;
     let routines = scan::routines(&task, task.first..=task.last);

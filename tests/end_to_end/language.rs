@@ -73,7 +73,7 @@ fn answers<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<String> {
     let value = fs::read_to_string(out.join("value.txt")).unwrap_or_else(|_| panic!("{}", printed(&output)));
     let answer = |line: &str| match line.split('\t').next().unwrap_or_default() {
         refusal if refusal.starts_with("refused") => "refused".to_owned(),
-        // Another task has gone on beyond a refused point, at which PARI/GP stops.
+        // The workers have looked on beyond a refused point, at which PARI/GP stops.
         later if later.ends_with("not every smaller value is settled)") => "refused".to_owned(),
         remark if remark.starts_with("false") && !remark.contains("counterexample") => "false".to_owned(),
         answer => answer.to_owned(),

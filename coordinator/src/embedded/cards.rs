@@ -37,7 +37,7 @@ impl GpuUse {
     pub fn for_job(plan: &Plan, policy: &Policy, prefers_gpu: bool) -> Self {
         let is_light = || {
             plan.tasks() == 1
-                && !plan.may_grow()
+                && !plan.may_usually_grow()
                 && plan.task(0).is_some_and(|task| task.weight() != Weight::Heavy)
         };
         match () {

@@ -63,6 +63,7 @@ function showStatus(at, status) {
   if (superfluous) words.push(`${superfluous.toLocaleString()} not needed`);
   if (search?.count && !status.hasStrip) words.push(`hits so far: ${search.count.toLocaleString()}`);
   if (search?.settled) words.push(`settled up to ${search.settled}`);
+  if (search?.refusal) words.push(`${search.refusal}; looking on for a counterexample`);
   if (disputes) words.push(`${disputes} disputed, ${corrections} corrected`);
   if (waiting) words.push(waiting);
   const { text, colour } = jobHeadline(status);

@@ -129,7 +129,7 @@ pub fn time(plan: &Plan, policy: &Policy) -> Result<TimeEstimate, NoEstimate> {
             may_grow: false,
         },
     };
-    if plan.may_grow() && plan.may_have_searches() {
+    if plan.may_usually_grow() && plan.may_have_searches() {
         let deadline = Instant::now() + REQUESTS_SAMPLING_MAX;
         estimate.caveats.may_grow = !trial.learn_all_requests(&samples, deadline);
         // An open range changes the estimate most.

@@ -182,7 +182,7 @@ struct GpuShare {
 pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, AloneError> {
     let CheckedJob { spec, plan, pieces, .. } = CheckedJob::read(&arguments.job, cli::output::tell)?;
     let mut tasks = (0..plan.tasks()).filter_map(|index| plan.task(index));
-    let may_get_kernel = plan.may_grow() && plan.has_kernel();
+    let may_get_kernel = plan.may_usually_grow() && plan.has_kernel();
     if gpus.is_some() && !may_get_kernel && !tasks.any(|task| task.engines().contains(&Engine::Gpu)) {
         return Err(AloneError::NoKernel);
     }

@@ -58,6 +58,7 @@ fn task(statement: &str) -> ScanTask {
         hits: 1,
         answers: Version::Seventh,
         requested: None,
+        looks_on: false,
     }
 }
 

@@ -12,7 +12,7 @@ use crate::{
     grammar::scope::NameScope,
     running::run_in,
     scan::{
-        Scan, literal,
+        Goal, PlainStatement, Scan, literal,
         scopes::{SlotUses, form_parts},
         sharing::has_reducer,
     },
@@ -187,6 +187,22 @@ impl ScanSource {
         })
     }
 
+    /// Returns the side of the only comparison whose value a false answer tells, 0 for the left, and the goal of that
+    /// reducer. It is the reducer that [`Dialect::Forms`] would share.
+    #[must_use]
+    pub fn told_side(&self) -> Option<(usize, Goal)> {
+        let Statement::Plain(_) = self.statement else { return None };
+        let expression = self.outermost().pop()?;
+        PlainStatement {
+            text: "",
+            dialect: Dialect::Searches,
+            constants: &self.constants,
+            expression,
+            start: 0,
+        }
+        .compared_reducer()
+    }
+
     /// Returns the earlier slots that the leading `let` in `slot` reads.
     #[must_use]
     pub fn slots_used_by_constant(&self, slot: usize) -> BTreeSet<usize> {
@@ -203,12 +219,6 @@ impl ScanSource {
     /// `None` if there is no such scan, or if `captured` does not fit it.
     #[must_use]
     pub fn scan(&self, header: Option<usize>, captured: &[Captured]) -> Option<Scan> {
-        self.plain_scan(header, captured).map(Scan::with_running_sums)
-    }
-
-    /// Like [`ScanSource::scan`], but each point adds up its own sums.
-    #[must_use]
-    pub fn plain_scan(&self, header: Option<usize>, captured: &[Captured]) -> Option<Scan> {
         let scan = if let (None, Statement::Scan(scan)) = (header, &self.statement) {
             let constants = self.captured_constants(captured, self.constants.len(), self.constants.len())?;
             Scan { constants, box_sides: Vec::new(), ..(**scan).clone() }
@@ -220,7 +230,7 @@ impl ScanSource {
             let constants = self.captured_constants(captured, site.scope, site.leading)?;
             Scan::of_reducer(constants, site.reducer, site.header, site.body, Dialect::Searches)?
         };
-        Some(scan)
+        Some(scan.with_running_sums())
     }
 
     fn captured_constants(
@@ -250,11 +260,12 @@ impl ReducerSite<'_> {
 }
 
 impl Scan {
-    /// Returns the most sides that the box of a requested scan may have. Running sums pass over the values of their
+    /// Returns the most sides that the box of a requested scan may have. Carried sums pass over the values of their
     /// variable in order, so that is the only side, or no side at all.
     #[must_use]
     pub fn sides_max(&self) -> usize {
-        self.running.as_ref().map_or(self.header.variables.len(), |running| running.variable.max(1))
+        let carried = self.running.as_ref().filter(|running| running.is_carried);
+        carried.map_or(self.header.variables.len(), |running| running.variable.max(1))
     }
 
     /// Returns whether the values of a variable are the same for all values of the variables before it.

@@ -314,6 +314,8 @@ pub const WORK_UNITS_MAX: u64 = 2_000_000_000;
 pub const RESIDUE_WORK_UNITS_MAX: u64 = 200_000_000;
 /// The work limit for one value of a range's variable.
 pub const RANGE_VALUE_WORK_UNITS_MAX: u64 = 20_000_000;
+/// The work for which a `for` that is refused at a point looks on for a counterexample.
+pub const LOOK_ON_UNITS_MAX: u64 = 60_000_000_000;
 /// The most different steps in the body of an integral or an infinite range, with its calls and finite sums written out.
 pub const FORMULA_NODES_MAX: usize = 10_000;
 /// The maximum size of the argument of a sine, cosine or tangent.

@@ -96,6 +96,9 @@ pub struct SearchProgress {
     pub hits: Vec<String>,
     /// Whether the search gets its tasks stage by stage. The job's `permille` then covers only the stages so far.
     pub grows: bool,
+    /// The refusal of a `for` that now looks on for a counterexample. Otherwise null.
+    #[serde(default)]
+    pub refusal: Option<String>,
 }
 
 impl SearchProgress {
@@ -109,9 +112,10 @@ impl SearchProgress {
                 listed => format!("{} so far: {listed}{more}", counted(count, "hit")),
             }
         });
-        let settled = match &self.settled {
-            Some(point) => format!("settled up to {point}"),
-            None => "the first values are not settled".to_owned(),
+        let settled = match (&self.refusal, &self.settled) {
+            (Some(refusal), _) => format!("{refusal}; looking on for a counterexample"),
+            (None, Some(point)) => format!("settled up to {point}"),
+            (None, None) => "the first values are not settled".to_owned(),
         };
         let parts: Vec<String> = found.into_iter().chain([settled]).collect();
         // The texts come from the coordinator.

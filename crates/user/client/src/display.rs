@@ -70,7 +70,9 @@ impl Display {
                 let has_open_tasks = progress.closed() < progress.tasks;
                 let last_reason = last.as_ref().and_then(|last| last.waiting.as_ref());
                 let has_new_reason = has_open_tasks && progress.waiting.as_ref() != last_reason;
-                if (is_due || has_new_reason) && !progress.state.is_over() {
+                let has_new_refusal =
+                    refusal(progress).is_some() && refusal(progress) != last.as_ref().and_then(refusal);
+                if (is_due || has_new_reason || has_new_refusal) && !progress.state.is_over() {
                     let left = running
                         .filter(|_| !progress.is_open_ended())
                         .and_then(|since| time_left(since, progress.permille));
@@ -141,6 +143,10 @@ fn new_bar(progress: &JobProgress) -> ProgressBar {
     bar.reset_eta();
     bar.enable_steady_tick(Duration::from_millis(200));
     bar
+}
+
+fn refusal(progress: &JobProgress) -> Option<&str> {
+    progress.search.as_ref()?.refusal.as_deref()
 }
 
 /// Returns a further line on what the running search has found, or nothing.

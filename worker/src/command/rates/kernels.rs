@@ -264,6 +264,7 @@ fn range_task(first: u64, last: u64) -> ScanTask {
         hits: 1,
         answers: Version::NEWEST,
         requested: None,
+        looks_on: false,
     }
 }
 

@@ -173,7 +173,7 @@ class Job:
         if self.claim is not None and number <= STAGES_MAX:
             self.tasks = self.tasks + stage_tasks(self.claim, stage)
         else:
-            may_grow = self.lines is not None and self.lines.requesting and number <= LINE_STAGES_MAX
+            may_grow = self.lines is not None and self.lines.may_grow and number <= LINE_STAGES_MAX
             demand(may_grow and tasks <= TASKS_MAX, f"stage {number} is another")
             self._add_steps(stage["Lines"], tasks)
         demand(len(self.tasks) == tasks, f"stage {number} is another")
@@ -441,17 +441,18 @@ def check_drops(job: Job, held: dict[int, bytes]) -> str:
 
 def check_stages(job: Job, held: dict[int, bytes]) -> str:
     """Derive each stage, and the job's end, from the outcomes; say what came of it."""
-    if job.claim is None and not (job.lines and job.lines.requesting):
+    if job.claim is None and not (job.lines and job.lines.may_grow):
         return ""
     recorded: list[tuple[int, Stage | None]] = [*job.stages]
     if job.state in ("reconciled", "incomplete"):
         recorded.append((len(job.tasks), None))
     search: Search | None = None
-    lines = WaitingLines(job.lines.keys, job.lines.requesting) if job.lines else None
+    lines = WaitingLines(job.lines.keys, job.lines.requesting, job.lines.looking) if job.lines else None
+    first_read = job.lines.read_tasks() if job.lines else set()
     before: Stage | None = None
     start = 0
     for number, (end, stage) in enumerate(recorded, 1):
-        is_read = [not job.lines or before is not None or index in job.lines.requesting for index in range(start, end)]
+        is_read = [not job.lines or before is not None or index in first_read for index in range(start, end)]
         needed = [index for index, read in enumerate(is_read, start) if read and index not in job.dropped]
         if any(job.decided[index].accepted and index not in held for index in needed):
             return f"an outcome is missing, so stages from {number} on are unchecked, "

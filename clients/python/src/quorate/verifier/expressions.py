@@ -8,7 +8,7 @@ from .definitions import Definitions
 from .encoding import demand
 from .grammar import Dialect, Unanswerable
 from .history import range_tasks
-from .line_stages import has_header
+from .line_stages import LOOKING_ON_SINCE, LookingLine, has_header
 from .scans import Keys, scan_of, scan_tasks
 from .series import Task
 from .tokens import require
@@ -34,18 +34,32 @@ class Lines:
     """Each expression, with its definitions."""
     requesting: dict[int, list[tuple[int, int]]]
     """By task, the place in that batch and the number in the job of each line that may request a scan."""
+    looking: list[LookingLine]
+    """The lines with tasks of their own that look on if they are refused."""
+
+    @property
+    def may_grow(self) -> bool:
+        """Whether a stage may follow."""
+        return bool(self.requesting or self.looking)
+
+    def read_tasks(self) -> set[int]:
+        """Return the tasks on whose outcomes the first stage depends."""
+        return {*self.requesting, *(index for line in self.looking for index in line.tasks)}
 
 
 def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) -> Lines:
     """Make the tasks."""
     has_scans = answers >= [4]
     _check_keys(table, _KEYS_MAX | _SCAN_KEYS_MAX if has_scans else _KEYS_MAX)
-    dialect = Dialect(answers[0]) if answers >= [7] else Dialect.FORMS
-    keys = Keys(table.get("agree_digits", 100), table.get("work", 1), table.get("hits", 100), table.get("tasks"), dialect)
+    version = answers[0] if answers else 1
+    dialect = Dialect(min(version, Dialect.ANALYSIS)) if version >= Dialect.SEARCHES else Dialect.FORMS
+    agree_digits = table.get("agree_digits", 100)
+    keys = Keys(agree_digits, table.get("work", 1), table.get("hits", 100), table.get("tasks"), dialect, version)
     definitions = Definitions(_FILE_BYTES_MAX if "file" in table else _JOB_BYTES_MAX, dialect)
     tasks: list[Task] = []
     texts: list[str] = []
     requesting: dict[int, list[tuple[int, int]]] = {}
+    looking: list[LookingLine] = []
     # Of what the last task has room for, in eighths of a text and of a byte.
     texts_left = bytes_left = 0
     for line in _lines_of(table, file):
@@ -64,6 +78,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
             own = []
             may_request = False
         if own:
+            looking += _looking_lines(text, keys, len(texts) - 1, range(len(tasks), len(tasks) + len(own)))
             tasks += own
             texts_left = 0
             continue
@@ -85,7 +100,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
         fields.extend(answers)
         if kind == "Expressions" and keys.work != 1:
             fields.append(keys.work)
-    return Lines(keys, tasks, texts, requesting)
+    return Lines(keys, tasks, texts, requesting, looking)
 
 
 def _check_keys(table: dict[str, Any], limits: dict[str, int]) -> None:
@@ -112,3 +127,9 @@ def _scan_tasks(text: str, keys: Keys, earlier_tasks: int) -> list[Task]:
     """Make the tasks of a statement. It has none if it belongs in a batch."""
     scan = scan_of(text, keys.dialect)
     return scan_tasks(text, scan, keys, earlier_tasks) if scan else []
+
+
+def _looking_lines(text: str, keys: Keys, number: int, tasks: range) -> list[LookingLine]:
+    """Return the line that has these tasks, if it looks on after a refusal."""
+    scan = scan_of(text, keys.dialect) if keys.answers >= LOOKING_ON_SINCE else None
+    return [LookingLine(number, tasks, scan.sides)] if scan and scan.search == "for" else []

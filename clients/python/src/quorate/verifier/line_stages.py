@@ -12,6 +12,8 @@ from .series import Task, wide
 from .totals import Block, added_sums, known_scan
 
 LINE_STAGES_MAX = 4096
+LOOKING_ON_SINCE = 9
+"""The first version of answers in which a `for` looks on after a refusal."""
 _STAGE_BYTES_MAX = 1 << 20
 _STAGE_TASKS_MAX = 1 << 20
 _STEP_BYTES_MAX = 2 << 20
@@ -26,6 +28,14 @@ _BLOCKS_MAX = 16
 Action = dict[str, Any]
 Steps = Generator[Action, list[Outcome], list[Block] | None]
 """Yields each step of a line, and gets the outcomes of that step's tasks."""
+
+
+class LookingLine(NamedTuple):
+    """A `for` that is cut from its text."""
+
+    number: int
+    tasks: range
+    sides: list[range]
 
 
 class Request(NamedTuple):
@@ -51,9 +61,14 @@ class Request(NamedTuple):
         return str(self.summary[2])
 
     @property
+    def box(self) -> list[range]:
+        """The values of each side."""
+        return [range(_number(first), _number(last) + 1) for first, last in self.sides]
+
+    @property
     def positions(self) -> int:
         """The number of positions of its box."""
-        return math.prod(_number(last) - _number(first) + 1 for first, last in self.sides)
+        return math.prod(side.stop - side.start for side in self.box)
 
     @property
     def may_end_early(self) -> bool:
@@ -97,11 +112,13 @@ def has_header(text: str) -> bool:
 
 def step_tasks(action: Action, text: str, keys: Keys) -> list[Task]:
     """Make the tasks of one step of the line `text`."""
-    # Each version of answers that has stages has a dialect of its own.
-    answers = keys.dialect.value
+    answers = keys.answers
     match action:
         case {"Resume": known}:
             return [{"Expressions": [keys.agree_digits, [text], answers, keys.work, known]}]
+        case {"LookOn": [request, first, last]}:
+            requested: list[Any] | None = None if request is None else [request, {"Points": []}]
+            return [{"Scan": [keys.agree_digits, text, first, last, keys.work, 0, answers, requested, True]}]
         case {"Terms": fields}:
             span = Span.read(fields)
             passes: list[Any] = ["Terms" for _ in span.parts()]
@@ -118,19 +135,20 @@ def step_tasks(action: Action, text: str, keys: Keys) -> list[Task]:
 
 
 def _task_count(action: Action) -> int:
-    if "Resume" in action:
+    if "Resume" in action or "LookOn" in action:
         return 1
     span = Span.read(action["Terms"] if "Terms" in action else action["Points"][0])
     return (span.last - span.first) // span.length + 1
 
 
 class WaitingLines:
-    """The lines that have requested a scan and have no answer yet."""
+    """The lines that have requested a scan or look on after a refusal, and have no answer yet."""
 
-    def __init__(self, keys: Keys, requesting: dict[int, list[tuple[int, int]]]) -> None:
+    def __init__(self, keys: Keys, requesting: dict[int, list[tuple[int, int]]], looking: list[LookingLine]) -> None:
         """`requesting` has, by task, the place in that batch and the number in the job of each line that may request."""
         self._keys = keys
         self._requesting = requesting
+        self._looking = looking
         self._lines: dict[int, Steps] = {}
         self._actions: dict[int, Action] = {}
         """The next step of each line, by the lines' ascending numbers."""
@@ -140,6 +158,7 @@ class WaitingLines:
         """Take the outcomes of the last stage that was returned, or at first of the job's first tasks. Return the next."""
         if stage is None:
             self._take_batches(outcomes)
+            self._take_scans(outcomes)
         start = 0
         for line, action in stage["Lines"] if stage else []:
             end = start + _task_count(action)
@@ -155,6 +174,14 @@ class WaitingLines:
                 if place < len(answers) and "Needs" in answers[place]:
                     self._lines[line] = _line_steps(answers[place]["Needs"], self._keys)
                     self._advance(line, None)
+
+    def _take_scans(self, outcomes: list[Outcome]) -> None:
+        for line in self._looking:
+            scanned = ((outcomes[index] or {}).get("Scan") for index in line.tasks)
+            ends = (Block(*blocks[-1]).end for blocks in scanned if blocks)
+            self._lines[line.number] = _look_on_steps(None, line.sides, next(filter(None, ends), None))
+            self._advance(line.number, None)
+        self._actions = dict(sorted(self._actions.items()))
 
     def _next_stage(self) -> dict[str, Any] | None:
         """Take the steps of the first lines, as many as a stage has room for."""
@@ -185,6 +212,8 @@ def _line_steps(first_request: list[Any], keys: Keys) -> Steps:
     known: list[Any] = []
     while len(known) < _REQUESTS_MAX:
         blocks = yield from _scan_steps(request, keys)
+        if blocks and request.form == "for" and not request.is_open and keys.answers >= LOOKING_ON_SINCE:
+            yield from _look_on_steps(list(request), request.box, blocks[-1].end)
         if blocks is None or request.header is None:
             break
         known = [*known, known_scan(list(request), request.form, blocks, keys.agree_digits)]
@@ -193,6 +222,18 @@ def _line_steps(first_request: list[Any], keys: Keys) -> Steps:
                 request = Request(*fields)
             case _:
                 break
+    return None
+
+
+def _look_on_steps(request: list[Any] | None, sides: list[range], end: dict[str, Any] | None) -> Steps:
+    """Yield the step that follows the end of a `for`, if that is the refusal of a point."""
+    match end:
+        case {"Refused": [[_, *_] as point, _]}:
+            first = 0
+            for place, side in enumerate(sides):
+                value = _number(point[place]) if place < len(point) else side.start
+                first = first * (side.stop - side.start) + value - side.start
+            yield {"LookOn": [request, wide(first), wide(math.prod(side.stop - side.start for side in sides) - 1)]}
     return None
 
 

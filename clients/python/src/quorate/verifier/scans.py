@@ -41,13 +41,16 @@ class Keys(NamedTuple):
     hits: int
     tasks: int | None
     dialect: Dialect
+    answers: int
+    """The version of answers."""
 
 
 class Scan(NamedTuple):
     """A statement that is cut into tasks from its text alone."""
 
     sides: list[range]
-    is_find: bool = False
+    search: str | None = None
+    """`for` or `find`, unless it is a reducer."""
     roundings: tuple[str, ...] = ()
     """The statements for the floor and the ceiling of the value that it is compared with."""
 
@@ -66,7 +69,7 @@ def scan_of(text: str, dialect: Dialect) -> Scan | None:
         return None
     if head.search:
         is_static = not has_searches or _is_static(head.header, parser.reducers(), known)
-        return Scan(_box(head.header, known), is_find=head.search == "find") if is_static else None
+        return Scan(_box(head.header, known), search=head.search) if is_static else None
     if body.sides is None:
         sides = _shared_box(body, head, known, has_searches=has_searches)
         return Scan(sides) if sides else None
@@ -193,5 +196,5 @@ def scan_tasks(text: str, scan: Scan, keys: Keys, earlier_tasks: int) -> list[Ta
     length = -(-positions // wanted)
     parts = [(text, first, min(first + length, positions) - 1) for first in range(0, positions, length)]
     parts += [(rounding, 0, 0) for rounding in scan.roundings]
-    hits = keys.hits if scan.is_find else 0
+    hits = keys.hits if scan.search == "find" else 0
     return [{"Scan": [keys.agree_digits, part, wide(first), wide(last), keys.work, hits]} for part, first, last in parts]

@@ -149,6 +149,8 @@ def _answer(answer: dict[str, list[Any]]) -> str:
             return f"false (the sides part after {digits} significant digits)"
         case ["False", *_]:
             return "false"
+        case ["FalseOfReducer", str(noun), str(text), *_]:
+            return f"false (the {noun} is {text})"
         case ["Agrees", digits, *_]:
             return f"agrees to {digits} digits"
         case ["NearZero", int(exponent), *_]:

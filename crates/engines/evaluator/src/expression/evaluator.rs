@@ -52,6 +52,11 @@ pub(super) struct Evaluator<'a> {
     requests: Option<Box<LineRequests<'a>>>,
     /// The spent work at which `requests` next looks at the running reducers.
     next_look_units: u64,
+    has_only_words: bool,
+    /// The side of a comparison whose value the answer tells, 0 for the left.
+    told_side: Option<usize>,
+    /// Its value in the latest comparison outside all loops.
+    told_value: Option<StackValue>,
 }
 
 /// The state to which an evaluation returns if a guard is undefined. That is refused only at a point behind the guard.
@@ -87,6 +92,9 @@ impl<'a> Evaluator<'a> {
             trusts_probable_primes: false,
             requests: None,
             next_look_units: u64::MAX,
+            has_only_words: true,
+            told_side: None,
+            told_value: None,
         }
     }
 
@@ -367,6 +375,7 @@ impl<'a> Evaluator<'a> {
 
     /// Wide integers are not counted, because the text bounds how many of them are held.
     fn push(&mut self, value: StackValue) -> Result<(), EvalStop> {
+        self.has_only_words &= matches!(value, StackValue::Word(_));
         if value.is_wide() {
             self.values.push(value);
             return Ok(());
@@ -508,6 +517,9 @@ impl<'a> Evaluator<'a> {
             self.values.pop();
             self.values.pop();
             return Ok(());
+        }
+        if let Some(side) = self.told_side.filter(|_| counts_digits) {
+            self.told_value = self.values.iter().nth_back(1 - side).cloned();
         }
         let right = self.pop()?.into_term();
         let left = self.pop()?.into_term();

@@ -239,6 +239,13 @@ impl<'l> Line<'l> {
             Evidence::Digest(Box::new(DigestEvidence::new()))
         };
         let mut evaluator = self.evaluator(&code, evidence);
+        let told = self
+            .source
+            .filter(|_| self.rules.answers.tells_compared_reducers())
+            .and_then(ScanSource::told_side);
+        if let Some((side, _)) = told {
+            evaluator.tell_side(side);
+        }
         let answer = if expression.is_value() {
             evaluator.value_text(start).map(|value| Answer::Value { text: value.text, exact: value.is_exact })
         } else {
@@ -246,7 +253,12 @@ impl<'l> Line<'l> {
                 let checksum = evaluator.evidence().checksum().ok_or_else(malformed)?;
                 Ok(match truth {
                     Truth::True => Answer::True { checksum },
-                    Truth::False(equal_digits) => Answer::False { equal_digits, checksum },
+                    Truth::False(equal_digits) => match told.zip(evaluator.told_integer()) {
+                        Some(((_, goal), value)) => {
+                            Answer::false_of_reducer(goal, &value, self.rules.digits(), checksum)
+                        }
+                        None => Answer::False { equal_digits, checksum },
+                    },
                     Truth::Unknown(reason) => reason.answer(self.rules.digits(), checksum),
                 })
             })

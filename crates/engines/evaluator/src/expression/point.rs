@@ -1,6 +1,7 @@
 //! Evaluates a scan at single points with exact arithmetic, which defines what it means.
 
 mod history;
+mod trials;
 mod values;
 
 use std::borrow::Cow;
@@ -14,7 +15,10 @@ use rug::Integer;
 use wire::limits::{CARRIED_BITS_MAX, WORK_UNITS_MAX};
 
 use self::values::VariableCode;
-pub(crate) use self::values::VariableValues;
+pub(crate) use self::{
+    trials::{SumsRead, missing_sum, missing_sum_index},
+    values::VariableValues,
+};
 use super::{
     code::{CodeAddress, CodeBuilder, EvalCode},
     enclosed::PrecisionLimits,
@@ -33,6 +37,9 @@ use super::{
 
 /// The value of a running sum, or of a variable of a `with`. Only a running sum can be refused.
 pub(crate) type Carried = Result<FixedValue, Refusal>;
+
+/// A point that reads a running sum of more terms is refused.
+pub(crate) const SUM_TERMS_MAX: u128 = 1 << 44;
 
 /// What all points of a task have in common.
 #[derive(Debug, Clone, Copy)]
@@ -165,7 +172,7 @@ impl<'s> PointEvaluator<'s> {
         Self { constants, ..self }
     }
 
-    pub(super) fn set_point_units(&mut self, point_units: u64) {
+    pub(crate) fn set_point_units(&mut self, point_units: u64) {
         self.rules.point_units = point_units;
     }
 
@@ -237,6 +244,9 @@ impl<'s> PointEvaluator<'s> {
                     result.value = PointValue::ProbableHit;
                 }
                 Err(cancelled @ EvalStop::Cancelled(_)) => return Err(cancelled),
+                Err(EvalStop::Refused(refusal)) if missing_sum_index(&refusal).is_some() => {
+                    return Err(EvalStop::Refused(refusal));
+                }
                 _ => {}
             }
         }
@@ -244,18 +254,6 @@ impl<'s> PointEvaluator<'s> {
             *carried = nexts;
         }
         Ok(result)
-    }
-
-    /// Returns the work for a point of a scan that carries nothing. Refuses it if that exceeds `units`.
-    pub(super) fn spent_units(&self, point: &[i128], units: u64) -> Result<u64, EvalStop> {
-        let untested = Untested::GuardsAndFilter;
-        let attempt = PointAttempt { point, untested, carried: &[], units, trusts_probable_primes: false };
-        let mut evaluator = self.evaluator(point, units, Evidence::Ignored);
-        let filter = self.filter(&mut evaluator, &attempt)?;
-        if !filter.is_false() {
-            self.value(&mut evaluator, filter)?;
-        }
-        Ok(evaluator.spent_units())
     }
 
     fn is_free(&self, point: &[i128]) -> bool {

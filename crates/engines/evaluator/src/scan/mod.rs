@@ -4,8 +4,11 @@
 mod accelerator;
 mod chunk;
 mod history;
+mod lazy_sums;
+mod look_on;
 mod ordered;
 mod part;
+mod plain_sums;
 mod running;
 mod scanner;
 mod stage;
@@ -63,6 +66,9 @@ pub fn scan_task<A: Accelerator>(
     save: &mut dyn FnMut(&ScanProgress),
     control: &Control,
 ) -> Result<Vec<ScannedBlock>, A::Error> {
+    if let Some(block) = looked_on(task, &(task.first..=task.last), true, control)? {
+        return Ok(vec![block]);
+    }
     let filters = task.checked_scan().map(ScanFilters::of);
     let mut scanner = match TaskScanner::new(task, task.first..=task.last, filters.as_ref(), true, control) {
         Ok(scanner) => scanner,
@@ -190,6 +196,9 @@ fn block_on_cpu(
     uses_routines: bool,
     control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
+    if let Some(block) = looked_on(task, &positions, uses_routines, control)? {
+        return Ok(block);
+    }
     let filters = task.checked_scan().map(ScanFilters::of);
     let mut scanner =
         match TaskScanner::new(task, positions.clone(), filters.as_ref(), uses_routines, control) {
@@ -204,6 +213,20 @@ fn block_on_cpu(
         later_blocks: Vec::new(),
     };
     Ok(scanner.scan(rest, &CpuOnly, &mut |_, _| {})?.to_block(probable_max(task)))
+}
+
+/// Returns the block of a task that [looks on](ScanTask::looks_on), and `None` for any other task.
+fn looked_on(
+    task: &ScanTask,
+    positions: &RangeInclusive<u128>,
+    uses_routines: bool,
+    control: &Control,
+) -> Result<Option<ScannedBlock>, Cancelled> {
+    let Some(scan) = task.checked_scan().filter(|_| task.looks_on && !positions.is_empty()) else {
+        return Ok(None);
+    };
+    let rules = point_rules(task, scan, control);
+    look_on::scan(task, scan, positions, rules, uses_routines).or_else(refused_block).map(Some)
 }
 
 /// The scanner of a task, with what it has learned about its speed.

@@ -1,13 +1,16 @@
 //! Scans the blocks of a task whose points depend on each other, or whose terms may be fractions. Only the CPU does.
 //!
-//! - With integer running sums of the last variable, routines give a column of each sum, and evaluate the points.
-//! - Otherwise a routine evaluates the filter alone, and exact arithmetic the points that pass it: in order if the scan
-//!   carries values, and else on all threads. The checksum is that of the filter at each point where it is settled,
-//!   and that of the rest at each point that passes. A sum of fractions is evidence for its own terms, so these add
-//!   nothing to the checksum.
+//! - With integer running sums of the last variable, routines give a column of each sum, and evaluate the points. They
+//!   do so only where points read the sums.
+//! - Elsewhere a routine settles the points that read no running sum, and exact arithmetic the others, in order.
+//! - With carried sums that have no columns, with a `with`, or with fractions, a routine evaluates the filter alone, and
+//!   exact arithmetic the points that pass it: in order if the scan has such values, and else on all threads. The
+//!   checksum is that of the filter at each point where it is settled, and that of the rest at each point that passes. A
+//!   sum of fractions is evidence for its own terms, so these add nothing to the checksum.
 
 use std::{
     ops::RangeInclusive,
+    sync::{Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -20,7 +23,9 @@ use rug::Rational;
 use super::{
     accelerator::BatchShape,
     chunk::{ChunkScanner, PointCursor, first_points, points_in},
+    lazy_sums::{LazySums, SumSources, too_many_terms},
     part::ScanPart,
+    plain_sums::PlainSums,
     running::{SumLimits, SumTerms, TermColumn},
     scanner::in_chunks,
     stage::{FilteredStage, PassingPoints, Stage},
@@ -31,23 +36,32 @@ use crate::{
     expression::{
         EvalStop,
         fixed::FixedValue,
-        point::{Carried, Untested},
+        point::{Carried, PointResult, SUM_TERMS_MAX, SumsRead, Untested},
     },
     routine::{FoldedChecksum, PointRun},
 };
 
 /// A batch has this many chunks for each thread.
 const CHUNKS_PER_THREAD: usize = 2;
-const FIRST_CHUNK_POINTS: u32 = 64;
+/// The first chunks are short, so that few terms are computed beyond an early counterexample.
+const FIRST_CHUNK_POINTS: u32 = 4;
+/// To see whether a row reads its running sums, one in so many of its points is tried, up to a limit.
+const TRIED_SHARE: u64 = 8;
+const TRIED_POINTS_MAX: u64 = 256;
+const TRIED_POINT_UNITS: u64 = 1 << 20;
+/// The sums catch up for the columns of a row if they lack at most so many terms for each of its points.
+const LAG_PER_POINT_MAX: i128 = 64;
 /// Bounds the memory of a batch whose rows are short.
 const CHUNK_RUNS_MAX: usize = 1 << 10;
 /// Chunks grow while a batch takes less than this.
 const BATCH_TIME: Duration = Duration::from_millis(100);
 
-/// The filters of a scan and of its running sums, as scans of their own.
+/// The filters of a scan and of its running sums, and its other variants, as scans of their own.
 pub(super) struct ScanFilters {
     own: Option<Scan>,
     of_sums: Vec<Option<Scan>>,
+    dividing_by_sums: Option<Scan>,
+    with_plain_sums: Option<Scan>,
 }
 
 pub(super) struct OrderedScanner<'s> {
@@ -55,6 +69,10 @@ pub(super) struct OrderedScanner<'s> {
     scan: &'s Scan,
     stage: FilteredStage<'s>,
     sums: Vec<SumTerms<'s>>,
+    /// `None` in the versions that leave a point as its running sums do.
+    plain: Option<PlainSums<'s>>,
+    /// The sums that no outcome carries, as the last block has left them. They affect only the speed.
+    kept_sums: Mutex<LazySums>,
     terms: TermRules,
 }
 
@@ -62,11 +80,11 @@ pub(super) struct OrderedScanner<'s> {
 struct OrderedState<'p> {
     part: &'p mut ScanPart,
     listed_max: usize,
+    /// The variables of a `with`.
     carried: Vec<Carried>,
-    /// The variables before that of the running sums, when the sums were last advanced.
-    outer: Vec<i128>,
-    /// The value of their own variable at which they stand.
-    reached: i128,
+    sums: LazySums,
+    /// See [`PlainSums::improve`].
+    are_plain_sums_refused: bool,
 }
 
 /// What a thread makes of a chunk with fractions.
@@ -78,8 +96,15 @@ struct FractionChunk {
 impl ScanFilters {
     pub(super) fn of(scan: &Scan) -> Self {
         let sums = scan.running.iter().flat_map(|running| &running.sums);
-        let own = if has_columns(scan) { None } else { scan.filter_alone() };
-        Self { own, of_sums: sums.map(|sum| sum.terms.filter_alone()).collect() }
+        let has_totals = !scan.has_fractions && scan.goal != Goal::Product;
+        let is_uncarried = scan.running.as_ref().is_some_and(|running| !running.is_carried);
+        let own = if has_columns(scan) || (is_uncarried && has_totals) { None } else { scan.filter_alone() };
+        Self {
+            dividing_by_sums: scan.dividing_by_sums().filter(|_| has_totals && own.is_none()),
+            own,
+            of_sums: sums.map(|sum| sum.terms.filter_alone()).collect(),
+            with_plain_sums: scan.running.is_some().then(|| scan.clone().with_plain_sums()),
+        }
     }
 }
 
@@ -109,7 +134,21 @@ impl<'s> OrderedScanner<'s> {
         });
         let sums = sums.collect();
         let terms = TermRules::new(scan.goal, task.agree_digits, whole.evaluator.precision_bits());
-        Self { task, scan, stage: FilteredStage::new(whole, filters.own.as_ref()), sums, terms }
+        let plain = filters.with_plain_sums.as_ref().filter(|_| task.answers.has_lazy_sums()).map(|plain| {
+            let mut evaluator = whole.evaluator.for_part(plain);
+            evaluator.set_point_units(task.plain_point_units(plain));
+            PlainSums::new(scan, evaluator)
+        });
+        let hits_wanted = usize::try_from(task.listed_max(scan.goal, 0)).unwrap_or(usize::MAX);
+        let stage = FilteredStage::new(whole, filters.own.as_ref())
+            .with_unread_sums(filters.dividing_by_sums.as_ref(), hits_wanted);
+        Self { task, scan, stage, sums, plain, kept_sums: Mutex::default(), terms }
+    }
+
+    fn sources(&self) -> SumSources<'_, 's> {
+        let variable = self.scan.running.as_ref().map_or(0, |running| running.variable);
+        let is_carried = self.scan.running.as_ref().is_some_and(|running| running.is_carried);
+        SumSources { terms: &self.sums, evaluator: &self.stage.whole.evaluator, variable, is_carried }
     }
 
     pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {
@@ -143,9 +182,9 @@ impl<'s> OrderedScanner<'s> {
             if was_full && began.elapsed() < BATCH_TIME {
                 *chunk_points = (*chunk_points * 4).min(self.stage.chunk_points_max());
             }
-            if let Some(position) =
-                walk.position().filter(|_| state.part.end.is_none() && walk.is_between_positions())
-            {
+            // A checkpoint does not say that plain sums were refused.
+            let can_resume = walk.is_between_positions() && !state.are_plain_sums_refused;
+            if let Some(position) = walk.position().filter(|_| state.part.end.is_none() && can_resume) {
                 self.store(position - 1, &mut state)?;
                 after_batch(walk, state.part);
             }
@@ -153,6 +192,7 @@ impl<'s> OrderedScanner<'s> {
         if state.part.end.is_none() {
             self.store(walk.last_position(), &mut state)?;
         }
+        *self.kept_sums.lock().unwrap_or_else(PoisonError::into_inner) = state.sums;
         if part.enclosure.as_ref().is_some_and(|value| !value.is_well_formed()) {
             let refusal = Refusal {
                 kind: RefusalKind::Size,
@@ -190,15 +230,30 @@ impl<'s> OrderedScanner<'s> {
                 }
             }
         }
-        carried.resize(carried.len().max(self.sums.len()), Ok(FixedValue::Word(0)));
-        let first = walk.position().and_then(|position| self.scan.point_at(position).first().copied());
-        if let Some(first) = first.filter(|_| walk.position() == Some(0) && self.scan.carried_count() > 0) {
-            for (sum, terms) in carried.iter_mut().zip(&self.sums) {
-                *sum = terms.initial(first);
-            }
+        let sums = self
+            .first_sums(walk, if self.sums.is_empty() { Vec::new() } else { std::mem::take(&mut carried) });
+        Ok(Some(OrderedState { part, listed_max, carried, sums, are_plain_sums_refused: false }))
+    }
+
+    /// Returns the running sums before the next position of `walk`. `carried` is empty if they start at 0 there.
+    fn first_sums(&self, walk: &PointWalk<'_>, mut carried: Vec<Carried>) -> LazySums {
+        let position = walk.position().filter(|_| !self.sums.is_empty() && self.scan.carried_count() > 0);
+        let Some(first) = position.and_then(|position| self.scan.point_at(position).first().copied()) else {
+            return std::mem::take(&mut self.kept_sums.lock().unwrap_or_else(PoisonError::into_inner));
+        };
+        if position == Some(0) {
+            let lead_in_max = if self.task.answers.has_lazy_sums() { SUM_TERMS_MAX.cast_signed() } else { 0 };
+            let initial = |terms: &SumTerms<'_>| {
+                if first.saturating_sub(terms.start()) > lead_in_max {
+                    too_many_terms()
+                } else {
+                    Ok(FixedValue::Word(0))
+                }
+            };
+            return LazySums::at(&[], self.sums.iter().map(initial), i128::MIN);
         }
-        let reached = first.map_or(i128::MIN, |first| first.saturating_sub(1));
-        Ok(Some(OrderedState { part, listed_max, carried, outer: Vec::new(), reached }))
+        carried.resize(self.sums.len(), Ok(FixedValue::Word(0)));
+        LazySums::at(&[], carried, first.saturating_sub(1))
     }
 
     /// Lets the part carry the values after `position`.
@@ -206,38 +261,16 @@ impl<'s> OrderedScanner<'s> {
         if self.scan.carried_count() == 0 {
             return Ok(());
         }
-        if let Some(value) = self.scan.point_at(position).first() {
-            self.advance_sums(&[], *value, state)?;
-        }
+        let sums = match self.scan.point_at(position).first() {
+            _ if self.sums.is_empty() => Vec::new(),
+            Some(value) => state.sums.values_at(self.sources(), &[], *value)?,
+            None => vec![Ok(FixedValue::Word(0)); self.sums.len()],
+        };
         let encoded = |value: &Carried| match value {
             Ok(value) => CarriedValue::Value(value.encoded()),
             Err(refusal) => CarriedValue::Refused(refusal.clone()),
         };
-        state.part.carried = state.carried.iter().map(encoded).collect();
-        Ok(())
-    }
-
-    /// Advances the running sums to `value` of their variable. They start anew where the variables before it change.
-    fn advance_sums(
-        &self,
-        outer: &[i128],
-        value: i128,
-        state: &mut OrderedState<'_>,
-    ) -> Result<(), Cancelled> {
-        if self.sums.is_empty() {
-            return Ok(());
-        }
-        if state.outer != outer || value < state.reached {
-            state.outer = outer.to_vec();
-            state.reached = i128::MIN;
-            state.carried.fill(Ok(FixedValue::Word(0)));
-        }
-        if value > state.reached {
-            for (terms, sum) in self.sums.iter().zip(&mut state.carried) {
-                terms.advance(sum, outer, &(state.reached + 1..=value))?;
-            }
-            state.reached = value;
-        }
+        state.part.carried = state.carried.iter().chain(&sums).map(encoded).collect();
         Ok(())
     }
 
@@ -248,20 +281,8 @@ impl<'s> OrderedScanner<'s> {
         chunk_points: u32,
         state: &mut OrderedState<'_>,
     ) -> Result<(), Cancelled> {
-        if has_columns(self.scan) {
-            for row in runs.chunk_by(|one, next| {
-                one.outer == next.outer && one.first.checked_add(one.length.into()) == Some(next.first)
-            }) {
-                if state.part.end.is_none()
-                    && (untested != Untested::Filter || !self.add_columns(row, state)?)
-                {
-                    self.add_in_order(row, self.stage.passing(row, untested)?, untested, state)?;
-                }
-            }
-            return Ok(());
-        }
-        let chunks = in_chunks(runs, chunk_points.into());
         if self.sums.is_empty() && self.scan.header.recurrence.is_none() {
+            let chunks = in_chunks(runs, chunk_points.into());
             let computed =
                 chunks.par_iter().inspect(note_helpers()).map(|runs| self.fractions(runs, untested));
             for chunk in computed.collect::<Result<Vec<_>, _>>()? {
@@ -272,6 +293,40 @@ impl<'s> OrderedScanner<'s> {
             }
             return Ok(());
         }
+        if !has_columns(self.scan) || untested != Untested::Filter {
+            return self.add_chunks(runs, untested, chunk_points, state);
+        }
+        let is_one_row = |one: &PointRun, next: &PointRun| {
+            one.outer == next.outer && one.first.checked_add(one.length.into()) == Some(next.first)
+        };
+        let mut without_columns = Vec::new();
+        for row in runs.chunk_by(is_one_row) {
+            let is_worth_columns = self.is_worth_columns(row, state)?;
+            if is_worth_columns {
+                self.add_chunks(std::mem::take(&mut without_columns), untested, chunk_points, state)?;
+            }
+            if state.part.end.is_some() {
+                return Ok(());
+            }
+            if !is_worth_columns || !self.add_columns(row, state)? {
+                without_columns.extend_from_slice(row);
+            }
+        }
+        self.add_chunks(without_columns, untested, chunk_points, state)
+    }
+
+    /// Adds points without columns.
+    fn add_chunks(
+        &self,
+        runs: Vec<PointRun>,
+        untested: Untested,
+        chunk_points: u32,
+        state: &mut OrderedState<'_>,
+    ) -> Result<(), Cancelled> {
+        if runs.is_empty() {
+            return Ok(());
+        }
+        let chunks = in_chunks(runs, chunk_points.into());
         let passing =
             chunks.par_iter().inspect(note_helpers()).map(|runs| self.stage.passing(runs, untested));
         for (runs, passing) in chunks.iter().zip(passing.collect::<Result<Vec<_>, _>>()?) {
@@ -282,11 +337,36 @@ impl<'s> OrderedScanner<'s> {
         Ok(())
     }
 
-    /// Adds consecutive runs of one row. Returns false, and adds nothing, unless their running sums are words.
+    /// Returns whether the sums are near consecutive runs of one row, and will be needed at their end.
+    fn is_worth_columns(&self, row: &[PointRun], state: &OrderedState<'_>) -> Result<bool, Cancelled> {
+        let PointRun { outer, first, .. } = &row[0];
+        let points = points_in(row);
+        if state.sums.lag(self.sources(), outer, first.saturating_sub(1))
+            > LAG_PER_POINT_MAX * i128::from(points)
+        {
+            return Ok(false);
+        }
+        if self.scan.carried_count() > 0 {
+            return Ok(true);
+        }
+        for index in (0..points)
+            .rev()
+            .take(usize::try_from(points.div_ceil(TRIED_SHARE).min(TRIED_POINTS_MAX)).unwrap_or(1))
+        {
+            let point = [&outer[..], &[first + i128::from(index)]].concat();
+            if self.stage.whole.evaluator.sums_read(&point, TRIED_POINT_UNITS)?.0 == SumsRead::All {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Adds consecutive runs of one row. Returns false, and adds nothing, unless their running sums are words. It
+    /// does so too at a refusal that plain sums may avoid.
     fn add_columns(&self, row: &[PointRun], state: &mut OrderedState<'_>) -> Result<bool, Cancelled> {
-        self.advance_sums(&row[0].outer, row[0].first.saturating_sub(1), state)?;
+        let before = state.sums.values_at(self.sources(), &row[0].outer, row[0].first.saturating_sub(1))?;
         let word = |sum: &Carried| if let Ok(FixedValue::Word(word)) = sum { Some(*word) } else { None };
-        let Some(mut sums) = state.carried.iter().map(word).collect::<Option<Vec<i128>>>() else {
+        let Some(mut sums) = before.iter().map(word).collect::<Option<Vec<i128>>>() else {
             return Ok(false);
         };
         let columns = |run: &PointRun| self.sums.iter().map(|terms| terms.column(run)).collect();
@@ -321,11 +401,14 @@ impl<'s> OrderedScanner<'s> {
         let Some(parts) = parts.collect::<Result<Option<Vec<ScanPart>>, Cancelled>>()? else {
             return Ok(false);
         };
+        if self.plain.is_some() && parts.iter().any(|part| matches!(part.end, Some(BlockEnd::Refused(..)))) {
+            return Ok(false);
+        }
         for part in parts {
             state.part.append(self.scan.goal, part, state.listed_max);
         }
-        state.carried = sums.into_iter().map(|sum| Ok(FixedValue::Word(sum))).collect();
-        state.reached = row[0].first + i128::from(points_in(row) - 1);
+        let last = row[0].first + i128::from(points_in(row) - 1);
+        state.sums = LazySums::at(&row[0].outer, sums.into_iter().map(|sum| Ok(FixedValue::Word(sum))), last);
         Ok(true)
     }
 
@@ -341,15 +424,22 @@ impl<'s> OrderedScanner<'s> {
         let mut totals = passing.totals;
         let mut terms = self.terms.run();
         let mut points = passing.points.into_iter().peekable();
+        let mut settled_hits = passing.first_hits.into_iter().peekable();
         let mut cursor = PointCursor::new(runs);
+        let mut list_hits_before = |end: u32, cursor: &mut PointCursor<'_>, state: &mut OrderedState<'_>| {
+            while let Some(hit) =
+                settled_hits.next_if(|hit| *hit < end && state.part.listed.len() < state.listed_max)
+            {
+                state.part.listed.push(cursor.at(hit).to_vec());
+            }
+        };
         let mut end = 0;
         'runs: for run in runs {
             end += run.length;
-            let mut gains = self.gains(run, state)?;
             while let Some((index, open)) = points.next_if(|(index, _)| *index < end) {
+                list_hits_before(index, &mut cursor, state);
                 let point = cursor.at(index);
-                self.add_gains(&mut gains, point[point.len() - 1], state)?;
-                let result = self.stage.whole.evaluator.evaluate(point, open, &mut state.carried);
+                let result = self.evaluate(point, open, run, state);
                 if let Some(term) = state.part.add_point(goal, point, result, state.listed_max)? {
                     terms.add(term);
                 }
@@ -358,50 +448,31 @@ impl<'s> OrderedScanner<'s> {
                     break 'runs;
                 }
             }
-            self.add_gains(&mut gains, i128::MAX, state)?;
+            list_hits_before(end, &mut cursor, state);
         }
         state.part.add_totals(goal, totals);
         self.terms.combine(&mut state.part.enclosure, &terms.finish());
         Ok(())
     }
 
-    /// Advances the running sums to the start of `run`. Returns for each the terms that it gains within the run, from the
-    /// last to the first.
-    fn gains(
+    /// Evaluates a point of `run` with exact arithmetic.
+    fn evaluate(
         &self,
+        point: &[i128],
+        untested: Untested,
         run: &PointRun,
         state: &mut OrderedState<'_>,
-    ) -> Result<Vec<Vec<(i128, Carried)>>, Cancelled> {
-        let Some(running) = &self.scan.running else { return Ok(Vec::new()) };
-        if let Some(value) = run.outer.get(running.variable) {
-            self.advance_sums(&run.outer[..running.variable], *value, state)?;
-            return Ok(Vec::new());
-        }
-        self.advance_sums(&run.outer, run.first.saturating_sub(1), state)?;
-        state.reached = run.first + i128::from(run.length - 1);
-        let gains = |(terms, sum): (&SumTerms<'_>, &Carried)| {
-            let mut gains =
-                if sum.is_ok() { terms.gains(&run.outer, &(run.first..=state.reached))? } else { Vec::new() };
-            gains.reverse();
-            Ok(gains)
+    ) -> Result<PointResult, EvalStop> {
+        let Some(running) = &self.scan.running else {
+            return self.stage.whole.evaluator.evaluate(point, untested, &mut state.carried);
         };
-        self.sums.iter().zip(&state.carried).map(gains).collect()
-    }
-
-    /// Adds the gains up to `value` of the last variable.
-    fn add_gains(
-        &self,
-        gains: &mut [Vec<(i128, Carried)>],
-        value: i128,
-        state: &mut OrderedState<'_>,
-    ) -> Result<(), Cancelled> {
-        for ((terms, gains), sum) in self.sums.iter().zip(gains).zip(&mut state.carried) {
-            while let Some((_, term)) = gains.pop_if(|(at, _)| *at <= value) {
-                self.stage.whole.rules.control.check()?;
-                terms.add(sum, term);
-            }
+        let horizon =
+            run.outer.get(running.variable).copied().unwrap_or(run.first + i128::from(run.length - 1));
+        let result = state.sums.evaluate(self.sources(), point, untested, horizon);
+        match &self.plain {
+            Some(plain) => plain.improve(point, untested, result, &mut state.are_plain_sums_refused),
+            None => result,
         }
-        Ok(())
     }
 
     /// Computes a chunk of a scan that carries nothing.

@@ -1,7 +1,8 @@
 //! Computes the running sums of a scan.
 //!
 //! Routines give the integer terms, as totals or as columns. Other terms are added one by one, in order. Their sum stays
-//! exact up to a size, and is enclosed from then on. The first term that is refused replaces the sum.
+//! exact up to a size, and is enclosed from then on. The first term that is refused replaces the sum. So the value of a sum
+//! at a point does not depend on the steps in which its terms were added.
 
 use std::ops::RangeInclusive;
 
@@ -32,8 +33,7 @@ const EXACT_SUM_BITS: u64 = 1 << 17;
 /// Replaces that size if the points are so few that each has a larger budget.
 const FEW_POINTS_EXACT_BITS: u64 = 1 << 21;
 const FEW_POINTS_MAX: u128 = 100;
-/// The most terms that a sum adds before the first point of a row, if it starts anew in each row.
-const ROW_LEAD_IN_MAX: i128 = 1 << 32;
+
 /// A sum of fewer than 2^128 terms has at most so many bits more than its terms.
 const GROWTH_BITS: u64 = 256;
 
@@ -71,10 +71,6 @@ impl SumLimits {
     }
 }
 
-fn too_many_terms() -> Refusal {
-    Refusal { kind: RefusalKind::Work, message: Words::TooLongLeadIn.into() }
-}
-
 /// Returns whether the scan takes a fraction apart.
 fn needs_exact_values(scan: &Scan) -> bool {
     let is_exact = |step: &PostfixStep| {
@@ -85,13 +81,8 @@ fn needs_exact_values(scan: &Scan) -> bool {
 
 impl SumTerms<'_> {
     /// Returns the least value of its variable at which the sum has a term.
-    fn start(&self) -> i128 {
+    pub(super) fn start(&self) -> i128 {
         i128::from(self.sum.first) - i128::from(self.sum.offset)
-    }
-
-    /// Returns the sum before the first position of its scan, where its variable is `first`.
-    pub(super) fn initial(&self, first: i128) -> Carried {
-        if first > self.start() { Err(too_many_terms()) } else { Ok(FixedValue::Word(0)) }
     }
 
     /// Returns the points of the terms that the sum gains at `values` of its variable, in runs of at most `length`.
@@ -119,11 +110,6 @@ impl SumTerms<'_> {
         outer: &[i128],
         values: &RangeInclusive<i128>,
     ) -> Result<(), Cancelled> {
-        if !outer.is_empty()
-            && values.end().saturating_sub(self.start().max(*values.start())) > ROW_LEAD_IN_MAX
-        {
-            *sum = Err(too_many_terms());
-        }
         let has_fractions = self.sum.terms.has_fractions;
         let mut runs = self.runs(
             outer,

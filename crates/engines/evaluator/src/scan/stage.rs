@@ -43,13 +43,16 @@ struct PreparedTiers {
     tiers: Arc<RoutineTiers>,
 }
 
-/// The points of a chunk that its filter does not reject.
+/// The points of a chunk that are left for exact arithmetic.
 #[derive(Debug, Default)]
 pub(super) struct PassingPoints {
     /// Their indices, ascending, each with the conditions that are still open at it.
     pub(super) points: Vec<(u32, Untested)>,
-    /// The checksum and the coverage of the filter, at the points where it is true or false.
+    /// The checksum and the coverage of the filter, at the points where it is true or false. Or the totals of the points
+    /// that read no running sum.
     pub(super) totals: PointTotals,
+    /// The indices of the first hits among the latter.
+    pub(super) first_hits: Vec<u32>,
 }
 
 impl<'s> Stage<'s> {
@@ -126,7 +129,18 @@ impl<'s> Stage<'s> {
         Ok(PassingPoints {
             points,
             totals: PointTotals { checksum: totals.checksum, coverage, ..PointTotals::default() },
+            first_hits: Vec::new(),
         })
+    }
+
+    /// Settles the points of a scan that [divides by its sums](Scan::dividing_by_sums), as far as they read none.
+    fn reading_sums(&self, runs: &[PointRun], hits_wanted: usize) -> Result<PassingPoints, Cancelled> {
+        let zeros = vec![0; runs.iter().map(|run| run.length as usize).sum()];
+        let inputs =
+            vec![zeros.as_slice(); self.scan.running.as_ref().map_or(0, |running| running.sums.len())];
+        let settled = self.tiers(runs).settle(runs, &inputs, hits_wanted, self.rules.control)?;
+        let points = settled.set_aside.into_iter().map(|index| (index, Untested::Filter)).collect();
+        Ok(PassingPoints { points, totals: settled.totals, first_hits: settled.first_hits })
     }
 }
 
@@ -135,12 +149,26 @@ impl<'s> Stage<'s> {
 pub(super) struct FilteredStage<'s> {
     pub(super) whole: Stage<'s>,
     filter: Option<Stage<'s>>,
+    /// Takes the place of the filter, and settles the points that read no running sum.
+    without_sums: Option<Stage<'s>>,
+    hits_wanted: usize,
 }
 
 impl<'s> FilteredStage<'s> {
     /// `filter` is the filter of `whole` alone, unless that stays with the body.
     pub(super) fn new(whole: Stage<'s>, filter: Option<&'s Scan>) -> Self {
-        Self { filter: filter.map(|filter| whole.for_part(filter)), whole }
+        Self {
+            filter: filter.map(|filter| whole.for_part(filter)),
+            whole,
+            without_sums: None,
+            hits_wanted: 0,
+        }
+    }
+
+    /// Lets routines settle the points that read no running sum, and name up to `hits_wanted` hits of each chunk. `dividing`
+    /// is the scan that [divides by its sums](Scan::dividing_by_sums).
+    pub(super) fn with_unread_sums(self, dividing: Option<&'s Scan>, hits_wanted: usize) -> Self {
+        Self { without_sums: dividing.map(|scan| self.whole.for_part(scan)), hits_wanted, ..self }
     }
 
     /// Returns the most points that a chunk should have.
@@ -155,14 +183,17 @@ impl<'s> FilteredStage<'s> {
         if let Some(filter) = self.filter.as_ref().filter(|_| untested == Untested::Filter) {
             return filter.passing(runs);
         }
+        if let Some(stage) = self.without_sums.as_ref().filter(|_| untested == Untested::Filter) {
+            return stage.reading_sums(runs, self.hits_wanted);
+        }
         let has_nothing = untested == Untested::Filter && self.whole.scan.header.filter.is_none();
         let untested =
             if has_nothing && self.whole.scan.has_fractions { Untested::Nothing } else { untested };
         let points = (0..runs.iter().map(|run| run.length).sum()).map(|index| (index, untested)).collect();
-        Ok(PassingPoints { points, totals: PointTotals::default() })
+        Ok(PassingPoints { points, ..PassingPoints::default() })
     }
 
-    /// Returns the totals of the filter for a chunk whose point `end` has ended the scan.
+    /// Returns the totals of [`Self::passing`] for a chunk whose point `end` has ended the scan.
     pub(super) fn totals_before(
         &self,
         runs: &[PointRun],

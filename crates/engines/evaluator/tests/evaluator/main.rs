@@ -12,6 +12,7 @@ mod expression_residues;
 mod expression_searches;
 mod lanes;
 mod random_statements;
+mod released_answers;
 mod requests;
 mod scans;
 mod shared_lines;

@@ -20,6 +20,7 @@ pub(crate) fn whole_task(statement: &str) -> ScanTask {
         hits: 5,
         answers: Version::NEWEST,
         requested: None,
+        looks_on: false,
     };
     if task.scan().is_none() {
         task.requested = requested(statement);

@@ -229,11 +229,18 @@ fn a_request_has_the_sides_and_the_passes_of_its_statement() {
         ("for a in 1..=3, b in a..=10^9 * a: b > 0", vec![(1, 3), (1, 3_000_000_000)], 1, 0, Independent),
         ("for a in 1..=3, b in 10^(4*a)..=10^(4*a) + 10^7: b > 0", vec![(1, 3)], 0, 0, Independent),
         (
-            "for n in 10^6..=10^8: sum(k in 1..=n: moebius(k)) < n",
-            vec![(1, 100_000_000)],
+            "for n in 10^8..=10^9: sum(k in 1..=n: moebius(k)) < n",
+            vec![(1, 1_000_000_000)],
             1,
-            999_999,
+            99_999_999,
             RunningSums,
+        ),
+        (
+            "for n in 1..=10^9 if n < 10^8: sum(k in 1..=n: moebius(k)) < n",
+            vec![(1, 1_000_000_000)],
+            0,
+            0,
+            Independent,
         ),
         (
             "for q in 3..=9, n in 1..=10^6: sum(k in 1..=n: kronecker(q, k)) < n",
@@ -246,14 +253,15 @@ fn a_request_has_the_sides_and_the_passes_of_its_statement() {
         ("for n in 1..=10^6: sum(k in 1..=n: gcd(k, n)) > 0", vec![(1, 1_000_000)], 0, 0, Independent),
         ("for n in 1..=9 with s = 0 then s + n: s > 0", vec![(1, 9)], 0, 0, InOrder),
         ("find n in [3, 4]: n > 0", vec![], 0, 0, Independent),
-        ("first(n in 2..: sum(k in 1..=n: (-1)^big_omega(k)) > 0)", vec![(1, open - 1)], 1, 1, RunningSums),
+        ("first(n in 2..: sum(k in 1..=n: (-1)^big_omega(k)) > 0)", vec![(2, open)], 0, 0, RunningSums),
         ("1 + first(n in 2..: n < 0)", vec![(2, open)], 0, 0, Independent),
     ] {
         let request = request(text);
         assert_eq!((&request.sides, request.hulls, request.lead_in), (&sides, hulls, lead_in), "{text}");
         assert_eq!((request.summary.passes, request.is_open), (passes, text.contains("..:")), "{text}");
         assert!(
-            request.scan(text).is_some() && request.scan("for n in [1], m in [2], k in [3]: n > 0").is_none(),
+            request.scan(text, Version::NEWEST).is_some()
+                && request.scan("for n in [1], m in [2], k in [3]: n > 0", Version::NEWEST).is_none(),
             "{text}"
         );
     }
@@ -360,9 +368,8 @@ fn a_first_ends_at_a_probable_prime_and_names_it() {
 }
 
 #[test]
-fn sums_that_are_short_or_hardly_read_do_not_become_running_sums() {
+fn sums_that_are_hardly_read_are_not_carried() {
     for text in [
-        "for n in 5000..=5001: sum(k in 4990..=n: sqrt(k)) + 10^-300 > sum(k in 4990..=n: sqrt(k))",
         "for n in 10^11..=10^11 + 5: n > 0 or sum(k in 1..=n: k) > 0",
         "for n in 1..=10^4: n > 30 or sum(k in 1..=n: prime_pi(k^3)) >= 0",
     ] {

@@ -48,6 +48,7 @@ pub(crate) fn short_request(
     let mut request = request(&format!("{definitions}for {header}: let unused = 0: {condition}"));
     request.header = Some(site.number.try_into().unwrap());
     let scan = ScanRequest::scan_without_sides(&source, request.header, &request.captured).unwrap();
+    let scan = if request.summary.carried == 0 { scan.with_uncarried_sums() } else { scan };
     request.summary = ScanSummary::of(&scan);
     (text, request)
 }
@@ -65,6 +66,7 @@ pub(crate) fn first_task(text: &str, request: &ScanRequest) -> ScanTask {
         hits: 1000,
         answers: Version::NEWEST,
         requested,
+        looks_on: false,
     }
 }
 
@@ -81,7 +83,8 @@ impl Cluster {
     }
 
     pub(crate) fn known(self, text: &str, request: &ScanRequest) -> KnownScan {
-        let mut join = KnownScanJoin::new(request.clone(), request.scan(text).unwrap().goal, 30);
+        let mut join =
+            KnownScanJoin::new(request.clone(), request.scan(text, Version::NEWEST).unwrap().goal, 30);
         self.blocks(text, request).iter().for_each(|block| join.add(block));
         join.finish()
     }

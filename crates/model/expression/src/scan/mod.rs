@@ -26,7 +26,7 @@ pub use self::{
 use crate::{
     Comparison, Dialect, Expression, Header, LogicFormula, Number, PostfixStep, RangeVariable, Reducer,
     Values,
-    folding::{ConstantBounds, Folded},
+    folding::{ConstantBounds, Folded, fold_constants},
     parts::with_inner,
 };
 
@@ -219,7 +219,7 @@ impl Scan {
     pub fn carried_count(&self) -> usize {
         match (&self.header.recurrence, &self.running) {
             (Some(recurrence), _) => recurrence.starts.len(),
-            (None, Some(running)) if running.variable == 0 => running.sums.len(),
+            (None, Some(running)) if running.variable == 0 && running.is_carried => running.sums.len(),
             (None, _) => 0,
         }
     }
@@ -275,6 +275,25 @@ impl Scan {
     pub fn positions(&self) -> Option<u128> {
         self.box_sides.iter().try_fold(1_u128, |product, side| {
             product.checked_mul(side.end().abs_diff(*side.start()).checked_add(1)?)
+        })
+    }
+
+    /// Returns the number of points if the text gives constant bounds to all variables.
+    #[must_use]
+    pub fn constant_points(&self) -> Option<u128> {
+        let box_sides = box_sides(&self.header, &fold_constants(&self.constants));
+        let is_complete = box_sides.len() == self.header.variables.len();
+        Self { box_sides, ..self.clone() }.positions().filter(|_| is_complete)
+    }
+
+    /// Returns the first position whose points may begin with `values`, or `None` if those lie outside the box.
+    #[must_use]
+    pub fn first_position_with(&self, values: &[i128]) -> Option<u128> {
+        self.box_sides.iter().enumerate().try_fold(0_u128, |position, (index, side)| {
+            let value = values.get(index).unwrap_or(side.start());
+            let length = side.end().abs_diff(*side.start()).checked_add(1)?;
+            let offset = side.contains(value).then(|| value.abs_diff(*side.start()))?;
+            position.checked_mul(length)?.checked_add(offset)
         })
     }
 

@@ -34,6 +34,16 @@ pub struct RunningSums {
     pub variable: usize,
     /// Never empty.
     pub sums: Vec<RunningSum>,
+    /// Whether outcomes pass sums of the first variable on. Otherwise each task adds up the terms that its points read.
+    pub is_carried: bool,
+    written: Box<WrittenParts>,
+}
+
+/// The filter and the body of a scan as the text has them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct WrittenParts {
+    filter: Option<Expression>,
+    body: Expression,
 }
 
 /// `sum(k in first..=n + offset if FILTER: TERM)`, or such a `count`.
@@ -70,6 +80,40 @@ impl Scan {
         [last, 0].into_iter().find_map(|variable| self.rewritten(variable)).unwrap_or(self)
     }
 
+    /// Returns the scan whose outcomes carry no running sum.
+    #[must_use]
+    pub fn with_uncarried_sums(mut self) -> Self {
+        if let Some(running) = &mut self.running {
+            running.is_carried = false;
+        }
+        self
+    }
+
+    /// Returns the scan in which each point adds up its own sums, as the text says.
+    #[must_use]
+    pub fn with_plain_sums(mut self) -> Self {
+        if let Some(running) = self.running.take() {
+            self.header.filter = running.written.filter;
+            self.body = running.written.body;
+        }
+        self
+    }
+
+    /// Returns the scan that reads `1 // S` in place of each running sum S. If all sums are given as 0, it is undefined
+    /// at the points that read one, and equals this scan at all others.
+    #[must_use]
+    pub fn dividing_by_sums(&self) -> Option<Self> {
+        let running = self.running.as_ref()?;
+        let first = body_scope(&self.header, self.constants.len());
+        let scope = first + running.sums.len();
+        let binding = |slot| Binding { slot: Some(slot), value: None };
+        let environment = Environment { bindings: (0..scope).map(binding).collect(), scope };
+        let mut rewriter = Rewriter { divisors: (first, scope), ..Rewriter::copier(self, running.variable) };
+        let filter = rewriter.all(&self.header.filter, &environment)?.pop();
+        let body = rewriter.expression(&self.body, &environment)?;
+        Some(Self { header: Header { filter, ..self.header.clone() }, body, ..self.clone() })
+    }
+
     /// Returns a filter of the scan as it would be without running sums, or `None` if it reads one. It then sees `scope`
     /// variables.
     pub(super) fn without_running_sums(&self, filter: &Expression, scope: usize) -> Option<Expression> {
@@ -77,19 +121,20 @@ impl Scan {
         let binding = |slot| Binding { slot: (slot < scope).then_some(slot), value: None };
         let environment =
             Environment { bindings: (0..scope + running.sums.len()).map(binding).collect(), scope };
-        Rewriter { scan: self, variable: running.variable, sums: None }.expression(filter, &environment)
+        Rewriter::copier(self, running.variable).expression(filter, &environment)
     }
 
     fn rewritten(&self, variable: usize) -> Option<Self> {
         if !matches!(self.header.variables[variable].values, Values::Range { .. } | Values::Open { .. }) {
             return None;
         }
-        let mut rewriter = Rewriter { scan: self, variable, sums: Some(Vec::new()) };
+        let mut rewriter = Rewriter { sums: Some(Vec::new()), ..Rewriter::copier(self, variable) };
         // The first round counts the sums, since inner variables take the slots after theirs.
         rewriter.filter_and_body(0)?;
         let count = rewriter.sums.replace(Vec::new())?.len();
         let (filter, body) = rewriter.filter_and_body(count).filter(|_| count > 0)?;
-        let running = RunningSums { variable, sums: rewriter.sums? };
+        let written = Box::new(WrittenParts { filter: self.header.filter.clone(), body: self.body.clone() });
+        let running = RunningSums { variable, sums: rewriter.sums?, is_carried: true, written };
         let header = Header { filter, ..self.header.clone() };
         Some(Self { header, body, running: Some(running), ..self.clone() })
     }
@@ -164,9 +209,15 @@ struct Rewriter<'s> {
     variable: usize,
     /// `None` within the term of a running sum, and within the body of a limit.
     sums: Option<Vec<RunningSum>>,
+    /// The first and the end of the slots that become divisors of 1.
+    divisors: (usize, usize),
 }
 
-impl Rewriter<'_> {
+impl<'s> Rewriter<'s> {
+    fn copier(scan: &'s Scan, variable: usize) -> Self {
+        Self { scan, variable, sums: None, divisors: (0, 0) }
+    }
+
     fn running_slot(&self) -> usize {
         self.scan.constants.len() + self.variable
     }
@@ -199,6 +250,9 @@ impl Rewriter<'_> {
     fn expression(&mut self, expression: &Expression, environment: &Environment) -> Option<Expression> {
         let steps = expression.steps().iter().map(|step| match step {
             PostfixStep::Variable(Slot(slot)) => match *environment.bindings.get(*slot as usize)? {
+                Binding { slot: Some(slot), .. } if (self.divisors.0..self.divisors.1).contains(&slot) => {
+                    reciprocal(slot, environment.scope)
+                }
                 Binding { slot: Some(slot), .. } => variable(slot),
                 Binding { value: Some(Linear { slope: 0, offset }), .. } => {
                     u64::try_from(offset).ok().map(PostfixStep::Integer)
@@ -367,4 +421,12 @@ impl Rewriter<'_> {
 
 fn variable(slot: usize) -> Option<PostfixStep> {
     u32::try_from(slot).ok().map(|slot| PostfixStep::Variable(Slot(slot)))
+}
+
+/// Returns `1 // x` for the variable x in `slot`, as one step that sees `scope` variables.
+fn reciprocal(slot: usize, scope: usize) -> Option<PostfixStep> {
+    let term = |steps| Expression { steps, formulas: Vec::new() };
+    let quotient =
+        vec![PostfixStep::Integer(1), variable(slot)?, PostfixStep::Binary(BinaryOperator::FloorDivide)];
+    Some(PostfixStep::Form(Box::new(Form::Let { value: term(quotient), body: term(vec![variable(scope)?]) })))
 }

@@ -20,7 +20,7 @@
 
 use std::ops::Range;
 
-use super::{ComparedValue, Scan, box_sides};
+use super::{ComparedValue, Goal, Scan, box_sides};
 use crate::{
     Comparison, Dialect, Expression, Form, Header, LogicFormula, PostfixStep, Reducer,
     folding::{ConstantBounds, Folded, fold_constants},
@@ -73,8 +73,22 @@ impl PlainStatement<'_> {
         compared(scan, operator.mirrored(), self.start..self.comparison_sign()?.start)
     }
 
-    /// Returns the scan for `steps` if they are one reducer that is worth sharing.
+    /// Returns the side of the only comparison that is a long reducer of integers, 0 for the left, and its goal.
+    pub(crate) fn compared_reducer(&self) -> Option<(usize, Goal)> {
+        let [LogicFormula::Compare { left, right, .. }] = *self.expression.formulas() else { return None };
+        [left, right].into_iter().enumerate().find_map(|(index, side)| {
+            let scan = self.long_reducer(self.expression.term(side)).filter(|scan| scan.search.is_none())?;
+            Some((index, scan.goal))
+        })
+    }
+
+    /// Returns the scan for `steps` if they are one reducer that a plan cuts from its text.
     fn reducer(&self, steps: &[PostfixStep]) -> Option<Scan> {
+        self.long_reducer(steps).filter(|scan| !self.dialect.has_searches() || scan.is_static())
+    }
+
+    /// Returns the scan for `steps` if they are one reducer that is worth sharing.
+    fn long_reducer(&self, steps: &[PostfixStep]) -> Option<Scan> {
         let [PostfixStep::Form(form)] = steps else { return None };
         let Form::Reduce { reducer, header, body } = &**form else { return None };
         let points_min = match reducer {
@@ -96,8 +110,7 @@ impl PlainStatement<'_> {
             && (is_one_term || estimated_points(header, known.clone()) >= points_min);
         let scan = is_shared
             .then(|| Scan::of_reducer(self.constants.to_vec(), *reducer, header, body, self.dialect))??;
-        Some(Scan { box_sides, ..scan })
-            .filter(|scan| !scan.has_fractions && (!self.dialect.has_searches() || scan.is_static()))
+        Some(Scan { box_sides, ..scan }).filter(|scan| !scan.has_fractions)
     }
 
     /// Finds the first comparison outside parentheses. There is none if they enclose the whole comparison.

@@ -56,6 +56,24 @@ impl Version {
         }
     }
 
+    /// In versions 7 and 8 the outcomes of a scan carry every running sum of its first variable, whether or not a point
+    /// reads it, and a point that such a sum leaves open stays open.
+    #[must_use]
+    pub fn has_lazy_sums(self) -> bool {
+        self >= Self::Ninth
+    }
+
+    /// In versions 1 to 8 a false comparison with a reducer tells its value only if a plan cuts it from its text.
+    #[must_use]
+    pub fn tells_compared_reducers(self) -> bool {
+        self >= Self::Ninth
+    }
+
+    /// In versions 1 to 8 no task looks for a counterexample beyond the point at which a `for` is refused.
+    pub(crate) fn looks_beyond_refusals(self) -> bool {
+        self >= Self::Ninth
+    }
+
     /// In versions 1 to 5 a screening leaves a machine unknown whose units differ without a majority.
     pub(crate) fn fails_divided_machines(self) -> bool {
         self >= Self::Sixth

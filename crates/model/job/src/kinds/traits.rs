@@ -568,6 +568,11 @@ pub(crate) trait GrowthRule: fmt::Debug + Send + Sync {
     /// Bounds the stages that a ledger or a certificate can make a reader plan. The rule derives no more.
     fn stages_max(&self) -> usize;
 
+    /// Returns whether a stage follows only after a refusal.
+    fn is_exceptional(&self) -> bool {
+        false
+    }
+
     fn deriver(self: Arc<Self>) -> Box<dyn StageDeriver>;
 
     /// Returns the tasks of a stage, or `None` if no outcomes can lead to that stage.

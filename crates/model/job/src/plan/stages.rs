@@ -60,6 +60,12 @@ impl Plan {
         self.growth_rule.is_some()
     }
 
+    /// Returns whether stages may follow even if nothing is refused.
+    #[must_use]
+    pub fn may_usually_grow(&self) -> bool {
+        self.growth_rule.as_ref().is_some_and(|rule| !rule.is_exceptional())
+    }
+
     /// The words for the stages, or `None` if the commands do not speak of them.
     #[must_use]
     pub fn growth_wording(&self) -> Option<&'static GrowthWording> {

@@ -116,6 +116,28 @@ fn the_answer_is_the_same_whichever_superfluous_tasks_were_accepted() {
 }
 
 #[test]
+fn a_refused_for_gets_one_task_that_looks_on_and_the_view_shows_the_refusal_until_then() {
+    let mut plan = plan(&[FOR], Version::NEWEST);
+    let first = Some(outcome(&plan, 0, refusal_at(13)));
+    assert_eq!(plan.next_stage(&[first.clone(), Some(outcome(&plan, 1, counterexample_at(15)))]), None);
+
+    let superfluous = Some(outcome(&plan, 2, refusal_at(25)));
+    let mut outcomes = vec![first, Some(outcome(&plan, 1, refusal_at(13))), superfluous, None];
+    plan.extend(plan.next_stage(&outcomes).expect("a stage")).expect("a possible stage");
+    let Some(Task::Scan(task)) = plan.task(4) else { panic!("the stage has a scan") };
+    assert_eq!((plan.tasks(), task.looks_on, task.first, task.last), (5, true, 13, 39));
+    let shown = viewed(&plan, &[0, 1, 4], refusal_at(13));
+    assert_eq!(shown[1..], ["refused (at 13): no value; looking on for a counterexample", ""]);
+
+    assert!(result(&plan, &outcomes).0.starts_with("refused (at 13)"));
+    outcomes.push(Some(outcome(&plan, 4, |_| counterexample_at(15)(15))));
+    let (value, conclusion) = result(&plan, &outcomes);
+    assert!(value.starts_with("false (counterexample 15; not every smaller"), "{value}");
+    assert_eq!(conclusion.remarks, ["refused (at 13): no value"]);
+    assert_eq!(plan.next_stage(&outcomes), None);
+}
+
+#[test]
 fn a_drill_hides_an_end() {
     let plan = plan(&[FOR], Version::Seventh);
     let falsified = outcome(&plan, 1, counterexample_at(19)).falsified();

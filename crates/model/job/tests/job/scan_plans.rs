@@ -87,7 +87,7 @@ fn version_6_cuts_every_range_from_its_text() {
 }
 
 #[test]
-fn only_a_job_with_a_header_in_a_batch_may_grow() {
+fn only_a_job_with_a_header_in_a_batch_usually_grows() {
     for (lines, may_grow) in [
         ("1 + 1 == 2\nsin(1) < min(1, 2)\nlet inner = 3: inner", false),
         ("for n in 1..=10^6: n > 0\ncount(n in 1..9: n > 0)", false),
@@ -97,7 +97,7 @@ fn only_a_job_with_a_header_in_a_batch_may_grow() {
         ("for n in 1..=9 with s = 0 then s + n: s > 0", true),
     ] {
         let plan = plan("", lines);
-        assert_eq!((plan.may_grow(), plan.answer_version()), (may_grow, Version::NEWEST), "{lines}");
+        assert_eq!((plan.may_usually_grow(), plan.answer_version()), (may_grow, Version::NEWEST), "{lines}");
         assert!(plan.growth_wording().is_none() && (plan.has_kernel() || !may_grow), "{lines}");
     }
 }

@@ -10,9 +10,9 @@ use job::{
     Stage,
     answers::Version,
     expressions::{
-        Answer, Batch, BlockEnd, CarriedValue, Checksum, KnownScan, LineAction, LineStage, LineStep,
-        ScanPass, ScanRequest, ScanSummary, ScanTask, ScanValue, ScannedBlock, ScannedBlocks, SignedBytes,
-        Uncertainty, UnsettledPoints, ValueTotal,
+        Answer, Batch, BlockEnd, CarriedValue, Checksum, KnownScan, LineAction, LineStage, LineStep, Refusal,
+        RefusalKind, ScanPass, ScanRequest, ScanSummary, ScanTask, ScanValue, ScannedBlock, ScannedBlocks,
+        SignedBytes, Uncertainty, UnsettledPoints, ValueTotal,
     },
     outcome::Outcome,
     plan::{Plan, ResultAssembler},
@@ -40,6 +40,9 @@ const RECURRENCE: &str = "find n in 1..=10^4 with s = 0 then s + n: s % 7 == 0";
 const OPEN_FIND: &str = "find n in 1..: is_prime(n)";
 const OPEN_ALL: &str = "all(n in 1..: n < 5000)";
 const TWO_SUMS: &str = "sum(n in 1..=10^4: 1/n) + sum(n in 1..=10^4: n)";
+
+/// A `for` with this text is refused where another is false, and is false at its last point.
+const DIVISION: &str = "//";
 
 /// Every invented range begins at 1, and a closed one ends here unless it is far longer.
 const LAST_VALUE: i128 = 10_000;
@@ -90,6 +93,10 @@ impl Workers {
 
     fn scanned(self, task: &ScanTask) -> ScannedBlocks {
         let scan = task.checked_scan().expect("a task of a plan");
+        if task.looks_on {
+            let end = Some(BlockEnd::Counterexample(scan.point_at(task.last)));
+            return ScannedBlocks(vec![ScannedBlock { end, ..ScannedBlock::default() }]);
+        }
         let is_carrying = scan.carried_count() > 0;
         if let Some(ScanPass::Points(start)) = task.requested.as_ref().map(|part| &part.pass) {
             let expected = if is_carrying && task.first > 0 { self.carried(task.first) } else { Vec::new() };
@@ -102,7 +109,15 @@ impl Workers {
             let hit = Some(high / HIT * HIT).filter(|hit| *hit >= low && !task.sums_terms());
             match (scan.goal, hit) {
                 (Goal::Holds, Some(hit)) => {
-                    blocks.push(ScannedBlock { end: Some(BlockEnd::Counterexample(vec![hit])), ..block });
+                    let end = if task.statement.text().contains(DIVISION) {
+                        BlockEnd::Refused(
+                            vec![hit],
+                            Refusal { kind: RefusalKind::Undefined, message: "no value".into() },
+                        )
+                    } else {
+                        BlockEnd::Counterexample(vec![hit])
+                    };
+                    blocks.push(ScannedBlock { end: Some(end), ..block });
                     break;
                 }
                 (Goal::Find | Goal::Count, Some(hit)) => {
@@ -353,6 +368,40 @@ fn both_verifiers_derive_the_stages_and_the_answers_keep_their_order() {
 }
 
 #[test]
+#[ignore = "ci: needs Python"]
+fn both_verifiers_derive_the_step_that_looks_on_after_a_refusal() {
+    let cut = "for n in 1..=10^4: 1 // n > 0";
+    let requested = "for n in 1..=10^4: sum(k in 1..=n: 1 // k) > 0";
+    let two_sides = "for a in 4999..=5001, b in 2..=4: a // b > 0";
+    let lines = [cut, requested, "1", two_sides, "for n in 1..: 1 // n > 0", OPEN_ALL].join("\n");
+    let found = |point: &str, refused: &str| {
+        format!(
+            "false (counterexample {point}; not every smaller value is settled) | refused (at {refused}): no value"
+        )
+    };
+    for keys in ["", "tasks = 3"] {
+        let answers = GrowingJob::begin(keys, &lines, Workers::default()).answers(JobState::Reconciled);
+        assert_eq!(
+            answers[..4],
+            [
+                found("10000", "5000"),
+                found("10000", "5000"),
+                "1".to_owned(),
+                found("a = 5001, b = 4", "a = 5000")
+            ]
+        );
+        assert_eq!(answers[4], "refused (at 5000): no value");
+    }
+    for line in [cut, requested] {
+        assert_forgery_is_refused(line, |action| {
+            let LineAction::LookOn(span) = action else { return false };
+            span.first += 1;
+            true
+        });
+    }
+}
+
+#[test]
 fn an_assembler_without_a_ledger_derives_the_same_stages() {
     let lines = mixed_lines();
     let job = GrowingJob::begin("hits = 3", &lines, Workers::default());
@@ -379,6 +428,7 @@ fn an_open_search_doubles_and_a_closed_one_skips_its_lead_in() {
             LineAction::Terms(span) => format!("terms {}..={}", span.first, span.last),
             LineAction::Points(span, _) => format!("points {}..={}", span.first, span.last),
             LineAction::Resume(known) => format!("resume {}", known.len()),
+            LineAction::LookOn(span) => format!("look on {}..={}", span.first, span.last),
         };
         actions(&GrowingJob::of(line).until(|_| false).scenario.plan)
             .map(describe)

@@ -2,12 +2,12 @@
 //! passes over a reducer whose scan is known.
 
 use expression::Slot;
-use job::expressions::{Answer, Refusal, RefusalKind};
+use job::expressions::{Answer, Refusal, RefusalKind, SignedBytes};
 
 use super::Evaluator;
 use crate::expression::{
     code::CodeAddress,
-    fixed::FixedValue,
+    fixed::{FixedValue, to_bytes},
     loops::EndedLoop,
     requests::{Interruption, LineRequests, LineState},
     value::StackValue,
@@ -27,6 +27,21 @@ impl<'a> Evaluator<'a> {
 
     pub(in crate::expression) fn fixed(&mut self, value: StackValue) -> Result<FixedValue, EvalStop> {
         FixedValue::of(&mut self.arithmetic, value).map_err(|stop| self.advise(stop, None))
+    }
+
+    /// Returns whether every number so far was an integer of 128 bits.
+    pub(in crate::expression) fn has_only_words(&self) -> bool {
+        self.has_only_words
+    }
+
+    /// Lets the evaluation keep this side of its last comparison, 0 for the left.
+    pub(in crate::expression) fn tell_side(&mut self, side: usize) {
+        self.told_side = Some(side);
+    }
+
+    /// Returns that side, if it is an integer.
+    pub(in crate::expression) fn told_integer(&self) -> Option<SignedBytes> {
+        self.told_value.as_ref()?.integer().map(|value| to_bytes(&value))
     }
 
     /// Lets `is_prime` be true of a probable prime.

@@ -1,7 +1,8 @@
 //! Plans the box of a scan that a line requests.
 
+mod history;
+mod reach;
 mod sides;
-mod trial;
 
 use arithmetic::control::Control;
 use expression::{Scan, ScanSource};
@@ -25,6 +26,7 @@ impl ScanPlanner for BoxPlanner {
         rules: AnswerRules,
         control: &Control,
     ) -> Result<PlannedScan, EvalStop> {
+        let scan = reach::with_chosen_sums(scan, &captured, rules, control)?;
         sides::plan(scan, header, captured, rules, control)
     }
 
@@ -37,10 +39,11 @@ impl ScanPlanner for BoxPlanner {
     ) -> Result<ScanRequest, EvalStop> {
         let scan = ScanRequest::scan_without_sides(source, None, &captured).ok_or_else(malformed)?;
         if scan.running.is_some()
-            && let Some(request) = trial::plain_request(source, &captured, rules, control)?
+            && !rules.answers.has_lazy_sums()
+            && let Some(request) = history::plain_request(&scan, &captured, rules, control)?
         {
             return Ok(request);
         }
-        Ok(sides::plan(scan, None, captured, rules, control)?.request)
+        Ok(self.reducer(scan, None, captured, rules, control)?.request)
     }
 }

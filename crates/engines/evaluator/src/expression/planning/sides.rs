@@ -1,8 +1,9 @@
 //! Evaluates the sides of a requested scan.
 //!
 //! A range whose bounds use no variable of the header is a side. Behind a small box, a long dependent range gets its
-//! *hull* as a side, which holds its values at every position of that box. The variable of running sums gets a hull that
-//! begins with their first term, unless that is too far away. Such a sum is refused at the points that read it.
+//! *hull* as a side, which holds its values at every position of that box. The variable of carried sums gets a hull that
+//! begins with their first term, so that the cluster shares this *lead-in*. It gets none if one task adds up the lead-in
+//! quickly, or if that is too long for any cluster.
 
 use std::ops::RangeInclusive;
 
@@ -12,7 +13,7 @@ use job::expressions::{ScanRequest, ScanSummary, ScanValue};
 use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, TASK_SCAN_VALUES_MAX, WORK_UNITS_MAX};
 
 use crate::expression::{
-    point::{PointEvaluator, PointRules, VariableValues},
+    point::{PointEvaluator, PointRules, SUM_TERMS_MAX, VariableValues},
     requests::PlannedScan,
     rules::AnswerRules,
     work::{EvalStop, malformed},
@@ -24,8 +25,8 @@ const HULL_POSITIONS_MAX: u128 = 256;
 const HULL_VALUES_MIN: u128 = 1 << 12;
 /// A box with a hull has at most so many positions for each value that the header reaches.
 const HULL_WASTE_MAX: u128 = 64;
-/// The most terms that running sums add before the first point.
-const LEAD_IN_MAX: u128 = 1 << 44;
+/// The first task adds up a shorter lead-in alone.
+pub(super) const SHARED_LEAD_IN_MIN: u128 = 1 << 24;
 /// The most positions of a box whose first side has an end.
 const POSITIONS_MAX: u128 = 1 << 64;
 /// A reducer that needs more work than this, times the factor of work, stays refused. That is weeks of one core.
@@ -115,7 +116,7 @@ impl BoxPlan {
                 None
             };
             match side.filter(|_| !has_ended && index < scan.sides_max()) {
-                Some(side) if index == 0 => self.add_first_side(scan, side),
+                Some(side) if index == 0 => self.add_first_side(scan, side, rules),
                 Some(side) if self.has_room_for(&side) => {
                     self.hulls += usize::from(self.hulls > 0 || !scan.has_constant_values(index));
                     self.sides.push(side);
@@ -126,11 +127,15 @@ impl BoxPlan {
         Ok(())
     }
 
-    fn add_first_side(&mut self, scan: &Scan, side: RangeInclusive<i128>) {
+    fn add_first_side(&mut self, scan: &Scan, side: RangeInclusive<i128>, rules: AnswerRules) {
         let (mut first, mut last) = side.into_inner();
-        if let Some(running) = scan.running.as_ref().filter(|running| {
-            running.variable == 0 && running.start() < first && first.abs_diff(running.start()) <= LEAD_IN_MAX
-        }) {
+        let shared_lead_ins =
+            if rules.answers.has_lazy_sums() { SHARED_LEAD_IN_MIN } else { 1 }..=SUM_TERMS_MAX;
+        if let Some(running) = &scan.running
+            && scan.carried_count() > 0
+            && running.start() < first
+            && shared_lead_ins.contains(&first.abs_diff(running.start()))
+        {
             self.lead_in = first.abs_diff(running.start());
             self.hulls = 1;
             first = running.start();

@@ -7,7 +7,7 @@
 //! - when the budget runs out after it, and it is the outermost reducer that has taken the most;
 //! - when a sample shows that clearly, for a reducer of at least 2^20 points;
 //! - after a short try, for a `first`, `exists` or `all` of at least 2^14 points without `with`, and for a reducer with
-//!   running sums of integers.
+//!   running sums of integers, unless its own terms may be fractions or it is a product.
 //!
 //! Of nested reducers the outermost is requested, unless it has only a few points and the work lies within them. All
 //! of this depends on counted work alone, so every worker makes the same request.
@@ -18,7 +18,7 @@ mod known;
 use std::collections::BTreeMap;
 
 use arithmetic::control::Control;
-use expression::{Passes, Reducer, ReducerSite, Scan, ScanSource, Statement};
+use expression::{Goal, Passes, Reducer, ReducerSite, Scan, ScanSource, Statement};
 use job::expressions::{
     Answer, AnswerNote, Checksum, KnownScan, Message, Refusal, ScanRequest, ScanValue, Words,
 };
@@ -303,7 +303,9 @@ impl<'a> LineRequests<'a> {
         };
         if spent >= Self::LOOK_UNITS / 2 {
             let is_wanted = |scan: &Scan| {
-                scan.passes() == Passes::RunningSums
+                // A scan rounds fractions, and limits a product more tightly.
+                let is_lossless = !scan.has_fractions && scan.goal != Goal::Product;
+                (scan.passes() == Passes::RunningSums && (is_lossless || !self.rules.answers.has_lazy_sums()))
                     || (is_long
                         && (scan.header.recurrence.is_none() || !candidate.site.reducer.stops_early()))
             };

@@ -46,6 +46,7 @@ impl ScanRounds {
             hits: 1,
             answers: Version::Fourth,
             requested: None,
+            looks_on: false,
         };
         let routine = scan::routines(&task, task.first..=task.last).pop();
         Self { copies: (size.copies() as usize / RUNS).max(2), task, routine }

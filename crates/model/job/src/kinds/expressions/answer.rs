@@ -3,10 +3,17 @@
 
 use std::fmt;
 
+use expression::Goal;
 use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
-use super::{Refusal, coverage::AnswerNote, scan_request::ScanRequest};
+use super::{
+    Refusal,
+    coverage::AnswerNote,
+    scan_request::ScanRequest,
+    scan_value::SignedBytes,
+    total::{integer_text, noun},
+};
 use crate::{
     kinds::{Outcome, traits::OutcomeKind},
     value::AnswerClass,
@@ -72,9 +79,24 @@ pub enum Answer {
     Noted { answer: Box<Self>, notes: Vec<AnswerNote> },
     /// The line has no answer until this scan is done. From version 7 on.
     Needs(Box<ScanRequest>),
+    /// A comparison with a reducer is disproven. From version 9 on.
+    FalseOfReducer {
+        /// What the value is, such as `count` or `minimum`.
+        noun: String,
+        /// The value of the reducer.
+        text: String,
+        checksum: Checksum,
+    },
 }
 
 impl Answer {
+    /// Returns the answer to a false comparison with a reducer of integers, which has this goal and this value.
+    #[must_use]
+    pub fn false_of_reducer(goal: Goal, value: &SignedBytes, agree_digits: u32, checksum: Checksum) -> Self {
+        let text = integer_text(&value.integer(), agree_digits);
+        Self::FalseOfReducer { noun: noun(goal).to_owned(), text, checksum }
+    }
+
     #[must_use]
     pub fn with_notes(self, notes: Vec<AnswerNote>) -> Self {
         if notes.is_empty() { self } else { Self::Noted { answer: Box::new(self), notes } }
@@ -88,7 +110,7 @@ impl Answer {
     pub(super) fn class(&self) -> AnswerClass {
         match self {
             Self::True { .. } => AnswerClass::True,
-            Self::False { .. } => AnswerClass::False,
+            Self::False { .. } | Self::FalseOfReducer { .. } => AnswerClass::False,
             Self::Agrees { .. } | Self::NearZero { .. } => AnswerClass::Agrees,
             Self::Value { .. } => AnswerClass::Value,
             Self::Refused(_) => AnswerClass::Refused,
@@ -100,7 +122,9 @@ impl Answer {
 
     fn inverted(&self) -> Self {
         match self {
-            Self::False { checksum, .. } => Self::True { checksum: *checksum },
+            Self::False { checksum, .. } | Self::FalseOfReducer { checksum, .. } => {
+                Self::True { checksum: *checksum }
+            }
             Self::True { checksum }
             | Self::Agrees { checksum, .. }
             | Self::NearZero { checksum, .. }
@@ -179,6 +203,7 @@ impl fmt::Display for Answer {
                 write!(f, "false (the sides part after {digits} significant digits)")
             }
             Self::False { .. } => f.write_str("false"),
+            Self::FalseOfReducer { noun, text, .. } => write!(f, "false (the {noun} is {text})"),
             Self::Agrees { digits, .. } => write!(f, "agrees to {digits} digits"),
             Self::Value { text, .. } => f.write_str(text),
             Self::Refused(refusal) => write!(f, "refused: {}", refusal.message),

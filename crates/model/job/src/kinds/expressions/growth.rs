@@ -14,13 +14,17 @@ use crate::kinds::{
     traits::{Assembler, GrowthRule, GrowthWording, StageDeriver, StageTasks},
 };
 
-/// The rule of a job in which some line may request a scan.
+/// The rule of a job in which some line may request a scan, or look on after a refusal.
 #[derive(Debug)]
 pub(super) struct RequestRule(pub(super) Arc<ExpressionSplit>);
 
 impl GrowthRule for RequestRule {
     fn wording(&self) -> Option<&'static GrowthWording> {
         None
+    }
+
+    fn is_exceptional(&self) -> bool {
+        !self.0.has_requesting_line()
     }
 
     fn stages_max(&self) -> usize {

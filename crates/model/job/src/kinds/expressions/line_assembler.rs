@@ -49,7 +49,7 @@ pub(super) struct LineAssembler<'p> {
 /// The answers to the last lines so far.
 #[derive(Debug, Default)]
 struct HeldAnswers {
-    /// `None` for a line that has requested a scan.
+    /// `None` for a line that gets its answer from later stages.
     classes: Vec<Option<AnswerClass>>,
     texts: PackedStrings,
     /// The notes, by the position in `classes`.
@@ -117,6 +117,10 @@ impl<'p> LineAssembler<'p> {
             return Ok(());
         }
         self.unit += 1;
+        if self.waiting.has_line(unit.first_expression) {
+            self.held.push(None, "", None);
+            return Ok(());
+        }
         if self.held.is_empty() {
             return self.write(&join.answer(), self.split.written(unit).next().unwrap_or_default(), value);
         }

@@ -1,4 +1,5 @@
-//! Defines the stages of a list of expressions. A stage has one step for each of some lines that have requested a scan.
+//! Defines the stages of a list of expressions. A stage has one step for each of some lines that have requested a scan,
+//! or that look on after a refusal.
 //!
 //! A step holds everything that its tasks need beside the job's text, so a plan is restored without any outcome.
 
@@ -36,6 +37,17 @@ pub enum LineAction {
     Points(ScanSpan, Vec<Vec<CarriedValue>>),
     /// One task evaluates the line again, with the results of all its scans so far.
     Resume(Vec<KnownScan>),
+    /// One task [looks on](ScanTask::looks_on) for a counterexample to a `for` that is refused.
+    LookOn(RemainingSpan),
+}
+
+/// The positions from `first` to the end of a scan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RemainingSpan {
+    /// `None` if the text alone determines the scan.
+    pub request: Option<SharedRequest>,
+    pub first: u128,
+    pub last: u128,
 }
 
 /// The positions from `first` to `last` of a requested scan.
@@ -70,7 +82,35 @@ impl ScanSpan {
         let (first, last) = self.positions(number).into_inner();
         let hits = if self.request.request().summary.form == "find" { hits } else { 0 };
         let requested = Some(RequestedPart { request: self.request.clone(), pass });
-        ScanTask { agree_digits, statement: statement.clone(), first, last, work, hits, answers, requested }
+        ScanTask {
+            agree_digits,
+            statement: statement.clone(),
+            first,
+            last,
+            work,
+            hits,
+            answers,
+            requested,
+            looks_on: false,
+        }
+    }
+}
+
+impl RemainingSpan {
+    pub(super) fn task(&self, statement: &ScanText, rules: PlanRules) -> ScanTask {
+        let PlanRules { agree_digits, work, answers, .. } = rules;
+        let part = |request| RequestedPart { request, pass: ScanPass::Points(Vec::new()) };
+        ScanTask {
+            agree_digits,
+            statement: statement.clone(),
+            first: self.first,
+            last: self.last,
+            work,
+            hits: 0,
+            answers,
+            requested: self.request.clone().map(part),
+            looks_on: true,
+        }
     }
 }
 
@@ -87,6 +127,7 @@ impl LineAction {
             Self::Points(span, starts) if !starts.is_empty() && starts.len() as u64 != span.tasks() => 0,
             Self::Terms(span) | Self::Points(span, _) => span.tasks(),
             Self::Resume(known) => u64::from(!known.is_empty()),
+            Self::LookOn(span) => u64::from(span.first <= span.last),
         }
     }
 
@@ -99,6 +140,7 @@ impl LineAction {
                 let pass = ScanPass::Points(start.cloned().unwrap_or_default());
                 StepTask::Scan(span.task(number, pass, statement, rules))
             }
+            Self::LookOn(span) => StepTask::Scan(span.task(statement, rules)),
             Self::Resume(known) => {
                 let PlanRules { agree_digits, work, answers, .. } = rules;
                 let expressions = [statement.text()].into_iter().collect();

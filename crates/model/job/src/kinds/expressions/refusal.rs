@@ -131,6 +131,9 @@ words! {
                       describe; use fewer of them",
     ListedNoInteger = "the variable `{}` of a `for` or a `find` takes only integers; write `all(…)` or `count(…)` for \
                        other values",
+    LookedOnInPart = "some later values were not searched for a counterexample; the key `work` or `ask --work` gives \
+        that search more work",
+    LookedOnToState = "later values were not searched for a counterexample, because the variables of `with` have no value there",
     TooLongLeadIn = "a running sum has too many terms before the first value of its range; make the values smaller",
     TooLargeState = "the variables of `with` need more than the limit of {} bits together; make the numbers smaller",
     // Fragments that name an operation or a value.

@@ -30,14 +30,24 @@ impl RequestingLine {
     #[expect(clippy::cast_precision_loss, reason = "an estimate")]
     pub(super) fn requested_work(self, text: &str, answer: &Answer) -> Option<RequestedWork> {
         let Answer::Needs(request) = answer else { return None };
-        let scan = request.scan(text)?;
+        let scan = request.scan(text, self.answers)?;
         let positions = scan.positions()?;
         let Self { agree_digits, work, answers } = self;
         let hits = if scan.goal == Goal::Find { HITS_DEFAULT } else { 0 };
         let requested =
             Some(RequestedPart { request: (**request).clone().into(), pass: ScanPass::Points(Vec::new()) });
         let statement = ScanText::from(text.to_owned());
-        let whole = ScanTask { agree_digits, statement, first: 0, last: 0, work, hits, answers, requested };
+        let whole = ScanTask {
+            agree_digits,
+            statement,
+            first: 0,
+            last: 0,
+            work,
+            hits,
+            answers,
+            requested,
+            looks_on: false,
+        };
 
         // Only the first position has known values to carry.
         let (parts, passes) = match request.summary.passes {

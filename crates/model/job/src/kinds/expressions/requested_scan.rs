@@ -15,6 +15,7 @@ use wire::{
 use super::{
     known_scan::{KnownScan, KnownScanJoin},
     line_stage::{LineAction, ScanSpan, StepTask},
+    look_on::{LookingOn, Sequel},
     scan_join::ScanJoin,
     scan_request::{ScanPasses, ScanRequest, SharedRequest},
     scan_task::ScanText,
@@ -56,6 +57,8 @@ pub(super) enum ScanState {
     Running(Box<RequestedScan>),
     /// Its line is to be evaluated again.
     Known(Box<KnownScan>),
+    /// It is a `for` that is refused at a point.
+    LookingOn(Box<LookingOn>),
     Answered(LineAnswer),
 }
 
@@ -64,7 +67,7 @@ impl RequestedScan {
     pub(super) fn begin(request: &ScanRequest, statement: ScanText, rules: PlanRules) -> ScanState {
         let shared = SharedRequest::from(request.clone());
         let Some((scan, positions)) =
-            shared.scan(statement.text()).and_then(|scan| Some((scan, scan.positions()?)))
+            shared.scan(statement.text(), rules.answers).and_then(|scan| Some((scan, scan.positions()?)))
         else {
             return ScanState::Answered(LineAnswer::undecided());
         };
@@ -179,7 +182,8 @@ impl RequestedScan {
     /// Returns whether the scan has no more than this number of positions.
     fn is_whole(&self, positions: u128) -> bool {
         let request = &self.rest.request;
-        let all = request.scan(self.statement.text()).and_then(expression::Scan::positions);
+        let all =
+            request.scan(self.statement.text(), self.rules.answers).and_then(expression::Scan::positions);
         !request.request().is_open && all == Some(positions)
     }
 
@@ -242,7 +246,11 @@ impl RequestedScan {
 
     fn finish(self) -> ScanState {
         match self.join {
-            BlockJoin::Statement(join) => ScanState::Answered(join.answer()),
+            BlockJoin::Statement(join) if self.has_gap => ScanState::Answered(join.answer()),
+            BlockJoin::Statement(join) => match Sequel::of(join, Some(self.rest.request)) {
+                Sequel::Answer(answer) => ScanState::Answered(answer),
+                Sequel::LookOn(looking) => ScanState::LookingOn(looking),
+            },
             BlockJoin::Reducer(_) if self.has_gap => ScanState::Answered(LineAnswer::undecided()),
             BlockJoin::Reducer(join) => ScanState::Known(Box::new(join.finish())),
         }

@@ -126,6 +126,7 @@ impl ScanCut {
             hits,
             answers,
             requested: None,
+            looks_on: false,
         }
     }
 }

@@ -18,7 +18,13 @@ const QUOTED_VALUE_BYTES_MAX: usize = 16;
 pub(super) fn positions(task: &ScanTask, positions: &RangeInclusive<u128>) -> String {
     let Some(scan) = task.scan() else { return "unknown values".to_owned() };
     let points = point_names::span(scan, positions);
-    if task.sums_terms() { format!("the running sums for {points}") } else { points }
+    if task.sums_terms() {
+        format!("the running sums for {points}")
+    } else if task.looks_on {
+        format!("the search for a counterexample among {points}")
+    } else {
+        points
+    }
 }
 
 /// Names the first point that the outcomes show to differ, or else the first block that differs, with both results.

@@ -4,7 +4,7 @@
 //! or every point up to its last hit: a task without an outcome, a refusal or an unsettled point leaves a *gap*, and the
 //! answer then names the worst gap. If the only gaps are hits that rest on probable primes, it gives them as such.
 
-use std::cmp::Ordering;
+use std::{cmp::Ordering, ops::RangeInclusive};
 
 use expression::{Comparison, Goal, Scan, Search};
 use num_bigint::BigInt;
@@ -15,10 +15,10 @@ use super::{
     coverage::{AnswerNote, Coverage, note_column},
     point_names,
     refusal::{Message, Refusal, Words},
-    scan_task::ScanTask,
+    scan_task::{ScanTask, may_look_on},
     scanned::{BlockEnd, Point, ProbableHits, ScannedBlock, UnsettledPoints},
     shared_line::{LineAnswer, PlanRules},
-    total::{RunningTotal, integer, integer_text},
+    total::{RunningTotal, integer, integer_text, noun},
     uncertainty::Uncertainty,
 };
 use crate::value::AnswerClass;
@@ -29,6 +29,9 @@ pub(super) struct ScanJoin {
     rules: PlanRules,
     /// Whether the statement is an open `find`, which ends once it has as many hits as the job lists.
     ends_at_last_hit: bool,
+    may_look_on: bool,
+    /// What looking on after a refusal adds to the answer.
+    later_note: Option<String>,
     gaps: ScanGaps,
     /// The gaps in the value that the reducer is compared with.
     rounding_gaps: ScanGaps,
@@ -60,6 +63,8 @@ impl ScanJoin {
         Self {
             total: RunningTotal::new(scan.goal),
             ends_at_last_hit: is_open && scan.goal == Goal::Find,
+            may_look_on: may_look_on(&scan, is_open, rules.answers),
+            later_note: None,
             scan,
             rules,
             gaps: ScanGaps::default(),
@@ -122,6 +127,24 @@ impl ScanJoin {
         }
     }
 
+    /// Returns the positions at which a `for` that is refused at a point looks on for a counterexample.
+    pub(super) fn positions_to_look_at(&self) -> Option<RangeInclusive<u128>> {
+        let (point, _) =
+            self.gaps.first_refusal.as_ref().filter(|(point, _)| self.may_look_on && !point.is_empty())?;
+        Some(self.scan.first_position_with(point)?..=self.scan.positions()? - 1)
+    }
+
+    /// Adds the end of the task that has looked on.
+    pub(super) fn add_later_end(&mut self, end: &BlockEnd) {
+        self.later_note = match end {
+            BlockEnd::Counterexample(point) => {
+                self.counterexample = Some(point.clone());
+                self.gap_answer().map(|refused| refused.text)
+            }
+            BlockEnd::Refused(_, refusal) => Some(refusal.message.to_string()),
+        };
+    }
+
     /// Removes what the last block of an open `find` has met after the last hit that the job asks for.
     fn forget_after_last_hit(&mut self) {
         let is_only_probable = self.is_only_probable();
@@ -166,7 +189,7 @@ impl ScanJoin {
     pub(super) fn answer(self) -> LineAnswer {
         let notes = self.notes();
         let answer = match (self.scan.goal, self.scan.search) {
-            (Goal::Holds, None) => self.truth(),
+            (Goal::Holds, None) => LineAnswer { note: self.later_note.clone(), ..self.truth() },
             (Goal::Holds, Some(search)) => self.searched(search),
             (Goal::Find, _) => self.found(),
             (Goal::Count | Goal::Sum | Goal::Product | Goal::Min | Goal::Max | Goal::Last, _) => {
@@ -382,16 +405,4 @@ fn compare(value: &BigInt, operator: Comparison, roundings: Option<(&BigInt, &Bi
     }
     let order = if value > floor { Ordering::Greater } else { value.cmp(ceiling) };
     Some(operator.accepts(order))
-}
-
-/// Names the value of a reducer.
-fn noun(goal: Goal) -> &'static str {
-    match goal {
-        Goal::Sum => "sum",
-        Goal::Product => "product",
-        Goal::Min => "minimum",
-        Goal::Max => "maximum",
-        Goal::Last => "last value",
-        Goal::Holds | Goal::Find | Goal::Count => "count",
-    }
 }

@@ -1,9 +1,12 @@
 //! Presents a statement that is cut from its text to the plan.
 
+use expression::Scan;
+
 use super::{
     scan_cut::{ScanCut, StatementPart},
     scan_description,
     scan_join::ScanJoin,
+    scan_task::may_look_on,
     shared_line::{LineAnswer, LineJoin, SharedLine, WrittenLine},
 };
 use crate::{
@@ -18,6 +21,10 @@ impl SharedLine for ScanCut {
 
     fn search_tasks(&self) -> u64 {
         self.scanning_tasks
+    }
+
+    fn scan_that_looks_on(&self) -> Option<&Scan> {
+        Some(self.scan()).filter(|scan| may_look_on(scan, false, self.rules.answers))
     }
 
     fn has_kernel(&self) -> bool {

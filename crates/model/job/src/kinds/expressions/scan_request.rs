@@ -13,7 +13,7 @@ use super::{
     coverage::{AnswerNote, HeaderCoverage},
     scan_value::{CarriedValue, ScanValue},
 };
-use crate::file::quoted;
+use crate::{answers::Version, file::quoted};
 
 /// A scan that a line needs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,7 +90,7 @@ pub struct SharedRequest(Arc<(ScanRequest, OnceLock<Option<Scan>>)>);
 impl ScanRequest {
     /// Returns the scan of the statement `text` that this requests, or `None` if the statement has no such scan.
     #[must_use]
-    pub fn scan(&self, text: &str) -> Option<Scan> {
+    pub fn scan(&self, text: &str, answers: Version) -> Option<Scan> {
         let source = ScanSource::parse(text).ok()?;
         let is_sound = self.captured.iter().flatten().all(ScanValue::is_well_formed);
         let fitted = |scan: Scan| {
@@ -98,9 +98,13 @@ impl ScanRequest {
             scan.with_sides(sides, self.hulls as usize)
                 .filter(|scan| is_sound && ScanSummary::of(scan) == self.summary)
         };
-        // A request that keeps plain sums has other passes or more sides than running sums allow.
-        fitted(Self::scan_without_sides(&source, self.header, &self.captured)?)
-            .or_else(|| fitted(Self::plain_scan_without_sides(&source, self.header, &self.captured)?))
+        // The passes and the number of sides show whether the request carries its running sums.
+        let carried = Self::scan_without_sides(&source, self.header, &self.captured)?;
+        if answers.has_lazy_sums() {
+            fitted(carried.clone().with_uncarried_sums()).or_else(|| fitted(carried))
+        } else {
+            fitted(carried.clone()).or_else(|| fitted(carried.with_plain_sums()))
+        }
     }
 
     /// Returns the scan for the fields `header` and `captured` of a request.
@@ -111,16 +115,6 @@ impl ScanRequest {
         captured: &[Option<ScanValue>],
     ) -> Option<Scan> {
         source.scan(header.map(|header| header as usize), &captured_kinds(captured))
-    }
-
-    /// Like [`ScanRequest::scan_without_sides`], without running sums.
-    #[must_use]
-    pub fn plain_scan_without_sides(
-        source: &ScanSource,
-        header: Option<u32>,
-        captured: &[Option<ScanValue>],
-    ) -> Option<Scan> {
-        source.plain_scan(header.map(|header| header as usize), &captured_kinds(captured))
     }
 }
 
@@ -165,9 +159,9 @@ impl SharedRequest {
         &self.0.0
     }
 
-    /// `text` must be the same in all calls.
-    pub(super) fn scan(&self, text: &str) -> Option<&Scan> {
-        self.0.1.get_or_init(|| self.request().scan(text)).as_ref()
+    /// The arguments must be the same in all calls.
+    pub(super) fn scan(&self, text: &str, answers: Version) -> Option<&Scan> {
+        self.0.1.get_or_init(|| self.request().scan(text, answers)).as_ref()
     }
 }
 

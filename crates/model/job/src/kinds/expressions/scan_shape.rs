@@ -105,7 +105,8 @@ impl BlockShape<'_> {
         ((block.hits == 0 && extras.probable.count == 0) || matches!(goal, Goal::Find | Goal::Count))
             && (block.value.is_none() || (is_arithmetic(goal) && !self.scan.has_fractions))
             && (extras.enclosure.is_none() || self.scan.has_fractions)
-            && extras.carried.len() == if block.end.is_some() { 0 } else { self.scan.carried_count() }
+            && extras.carried.len()
+                == if block.end.is_some() || self.task.looks_on { 0 } else { self.scan.carried_count() }
             && (goal == Goal::Holds || !matches!(block.end, Some(BlockEnd::Counterexample(_))))
     }
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use expression::{Dialect, Goal, Passes, Scan, parse_scan};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
 use wire::{
     domain::Engine,
     formula::Formula,
@@ -38,7 +38,7 @@ const BLOCK_FRAME_BYTES: u64 = 128;
 pub(super) const ENCLOSURE_BYTES_MAX: usize = 3 * (BLOCK_VALUE_BITS_MAX as usize / 8);
 
 /// The positions from `first` to `last` of one statement.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct ScanTask {
     pub agree_digits: u32,
     pub statement: ScanText,
@@ -51,8 +51,36 @@ pub struct ScanTask {
     pub hits: u32,
     pub answers: Version,
     /// `None` if the text alone determines the scan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub requested: Option<RequestedPart>,
+    /// Whether the task belongs to a `for` that is refused at its first position, and looks on for a counterexample. It
+    /// passes over refused points, and has one block. That ends with a counterexample, with a refusal if the task has
+    /// left points out, or not at all.
+    #[serde(default)]
+    pub looks_on: bool,
+}
+
+/// Omits the last fields while they are empty, so that the tasks of earlier versions keep their encoding.
+impl Serialize for ScanTask {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let has_requested = self.looks_on || self.requested.is_some();
+        let length = 7 + usize::from(has_requested) + usize::from(self.looks_on);
+        let mut fields = serializer.serialize_struct("ScanTask", length)?;
+        fields.serialize_field("agree_digits", &self.agree_digits)?;
+        fields.serialize_field("statement", &self.statement)?;
+        fields.serialize_field("first", &self.first)?;
+        fields.serialize_field("last", &self.last)?;
+        fields.serialize_field("work", &self.work)?;
+        fields.serialize_field("hits", &self.hits)?;
+        fields.serialize_field("answers", &self.answers)?;
+        if has_requested {
+            fields.serialize_field("requested", &self.requested)?;
+        }
+        if self.looks_on {
+            fields.serialize_field("looks_on", &self.looks_on)?;
+        }
+        fields.end()
+    }
 }
 
 /// A whole statement. It is parsed on first use in a dialect, and all clones share the result.
@@ -144,7 +172,9 @@ impl ScanTask {
     #[must_use]
     pub fn scan(&self) -> Option<&Scan> {
         match &self.requested {
-            Some(part) => part.request.scan(self.statement.text()).filter(|_| self.answers.has_searches()),
+            Some(part) => {
+                part.request.scan(self.statement.text(), self.answers).filter(|_| self.answers.has_searches())
+            }
             None => self.statement.scan(self.answers.dialect()),
         }
     }
@@ -159,13 +189,24 @@ impl ScanTask {
     #[must_use]
     pub fn checked_scan(&self) -> Option<&Scan> {
         let scan = self.scan()?;
+        let span = self.last.checked_sub(self.first)?;
+        let has_fitting_span = if self.looks_on {
+            self.may_look_on() && !self.sums_terms()
+        } else {
+            span < u128::from(TASK_SCAN_VALUES_MAX) && self.has_fitting_pass(scan)
+        };
         let is_planned = self.answers.has_scans()
-            && self.last.checked_sub(self.first)? < u128::from(TASK_SCAN_VALUES_MAX)
+            && has_fitting_span
             && self.last < scan.positions()?
             && (1..=WORK_FACTOR_MAX).contains(&self.work)
-            && self.hits <= HITS_LISTED_MAX
-            && self.has_fitting_pass(scan);
+            && self.hits <= HITS_LISTED_MAX;
         is_planned.then_some(scan)
+    }
+
+    /// Returns whether the task belongs to a `for` with an end, which [looks on](Self::looks_on) after a refusal.
+    pub(super) fn may_look_on(&self) -> bool {
+        let is_open = self.requested.as_ref().is_some_and(|part| part.request.request().is_open);
+        self.scan().is_some_and(|scan| may_look_on(scan, is_open, self.answers))
     }
 
     fn has_fitting_pass(&self, scan: &Scan) -> bool {
@@ -215,7 +256,8 @@ impl ScanTask {
     /// Returns the positions of each block. All but the last are equally long.
     pub fn blocks(&self) -> impl Iterator<Item = RangeInclusive<u128>> + use<> {
         let Self { first, last, .. } = *self;
-        let length = last.saturating_sub(first) / u128::from(TASK_BLOCKS_MAX) + 1;
+        let blocks_max = if self.looks_on { 1 } else { TASK_BLOCKS_MAX };
+        let length = (last.saturating_sub(first) / u128::from(blocks_max)).saturating_add(1);
         let starts = std::iter::successors(Some(first), move |start| start.checked_add(length));
         starts
             .take_while(move |start| *start <= last)
@@ -233,7 +275,18 @@ impl ScanTask {
             return WORK_UNITS_MAX.saturating_mul(self.work.into());
         }
         let is_box = scan.box_sides.len() == scan.header.variables.len();
-        let points = scan.positions().filter(|_| is_box).and_then(|points| u64::try_from(points).ok());
+        self.shared_units(scan.positions().filter(|_| is_box))
+    }
+
+    /// Returns the budget for a point whose running sums are added up as plain sums. `scan` has those.
+    #[must_use]
+    pub fn plain_point_units(&self, scan: &Scan) -> u64 {
+        self.shared_units(scan.constant_points())
+    }
+
+    /// Returns the budget for one of so many points. Their number is `None` unless they form a box.
+    fn shared_units(&self, points: Option<u128>) -> u64 {
+        let points = points.and_then(|points| u64::try_from(points).ok());
         let share = points.map_or(0, |points| WORK_UNITS_MAX / points);
         share.max(RANGE_VALUE_WORK_UNITS_MAX).saturating_mul(self.work.into())
     }
@@ -251,7 +304,7 @@ impl ScanTask {
 
 impl TaskKind for ScanTask {
     fn engines(&self) -> &'static [Engine] {
-        let has_kernel = self.scan().is_some_and(Scan::has_kernel);
+        let has_kernel = !self.looks_on && self.scan().is_some_and(Scan::has_kernel);
         if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }
     }
 
@@ -260,7 +313,7 @@ impl TaskKind for ScanTask {
     }
 
     fn execution(&self) -> Execution {
-        Execution { is_resumable: self.weight() == Weight::Heavy, ..Execution::default() }
+        Execution { is_resumable: self.weight() == Weight::Heavy && !self.looks_on, ..Execution::default() }
     }
 
     fn samples(&self, formula: Formula) -> Vec<TaskSample> {
@@ -273,7 +326,9 @@ impl TaskKind for ScanTask {
     }
 
     fn extent(&self) -> Option<TaskExtent> {
-        Some(TaskExtent { routine: self.statement.text().to_owned(), steps: self.position_count() })
+        // The time of a task that looks on does not follow from its length.
+        (!self.looks_on)
+            .then(|| TaskExtent { routine: self.statement.text().to_owned(), steps: self.position_count() })
     }
 
     fn audits(&self) -> AuditMethod {
@@ -301,6 +356,7 @@ impl TaskKind for ScanTask {
     fn weight(&self) -> Weight {
         let is_short = self.last.abs_diff(self.first) <= LIGHT_SCAN_SPAN_MAX;
         if is_short
+            && !self.looks_on
             && self.work == 1
             && self.requested.is_none()
             && !self.statement.has_loops(self.answers.dialect())
@@ -315,4 +371,9 @@ impl TaskKind for ScanTask {
 /// Returns whether the blocks of such a scan have a value.
 pub(super) fn is_arithmetic(goal: Goal) -> bool {
     matches!(goal, Goal::Sum | Goal::Product | Goal::Min | Goal::Max)
+}
+
+/// Returns whether a scan looks on for a counterexample after a refusal. `is_open` says whether its range has no end.
+pub(super) fn may_look_on(scan: &Scan, is_open: bool, answers: Version) -> bool {
+    answers.looks_beyond_refusals() && scan.goal == Goal::Holds && scan.search.is_none() && !is_open
 }

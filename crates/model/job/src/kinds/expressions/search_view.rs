@@ -12,7 +12,7 @@ use super::{
     point_names,
     scan_request::{ScanPasses, ScanRequest},
     scan_task::ScanTask,
-    scanned::{Point, ScannedBlock},
+    scanned::{BlockEnd, Point, ScannedBlock},
     search_marks::{MarkedCell, SearchMarks},
 };
 use crate::{
@@ -52,6 +52,10 @@ impl SearchView {
         let (Task::Scan(task), Outcome::Scan(blocks)) = (task, outcome) else { return };
         let has_points = !task.sums_terms() && task.check_shape(blocks).is_ok();
         let Some(scan) = task.checked_scan().filter(|_| has_points) else { return };
+        if task.looks_on {
+            self.searches.retain(|search| !search.has_search_of(task));
+            return;
+        }
         let lead_in = request_of(task).map_or(0, |request| request.lead_in);
         let continued = self.searches.iter().position(|search| search.is_continued_by(task));
         let mut search = match continued.and_then(|position| self.searches.remove(position)) {
@@ -59,13 +63,20 @@ impl SearchView {
             None if task.first <= lead_in => FollowedSearch::begin(task, scan),
             None => return,
         };
-        if outcome.ends_search() || scan.positions() == Some(task.last + 1) {
+        if let Some(BlockEnd::Refused(point, refusal)) = blocks.0.last().and_then(|block| block.end.as_ref())
+            && !point.is_empty()
+            && task.may_look_on()
+        {
+            let point = point_names::in_answer(scan, point);
+            search.progress.refusal = Some(format!("refused (at {point}): {}", refusal.message));
+            search.progress.grows = true;
+        } else if outcome.ends_search() || scan.positions() == Some(task.last + 1) {
             return;
         }
         for (block, positions) in blocks.0.iter().zip(task.blocks()) {
             search.add_hits(block);
             search.mark(block, *positions.start());
-            search.has_gap |= block.unsettled.is_some();
+            search.has_gap |= block.unsettled.is_some() || block.end.is_some();
             if !search.has_gap && *positions.end() >= lead_in {
                 search.progress.settled = Some(point_names::named(scan, &scan.point_at(*positions.end())));
             }
@@ -104,6 +115,7 @@ impl FollowedSearch {
             settled: None,
             count: first_count(scan),
             hits: Vec::new(),
+            refusal: None,
             grows: request_of(task)
                 .is_some_and(|request| request.is_open || request.summary.passes != ScanPasses::Independent),
         };

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use expression::Scan;
+
 use crate::{
     answers::Version,
     kinds::{Outcome, Task},
@@ -49,6 +51,11 @@ pub(super) trait SharedLine: fmt::Debug + Send + Sync {
     /// The number of leading tasks that scan the line's points, in order.
     fn search_tasks(&self) -> u64 {
         0
+    }
+
+    /// Returns the scan of a `for` that looks on for a counterexample if it is refused at a point.
+    fn scan_that_looks_on(&self) -> Option<&Scan> {
+        None
     }
 
     /// Returns whether a GPU can compute some of the tasks.

@@ -80,6 +80,8 @@ pub(super) struct ExpressionSplit {
     pub(super) needs_later_version: bool,
     /// The batches with a line that may request a scan, by their tasks, ascending.
     requesting_tasks: Vec<u32>,
+    /// The first task of each shared line that looks on if it is refused, ascending.
+    looking_lines: Vec<u32>,
     definitions: Definitions,
     /// The cursor of each definition, ascending.
     definition_cursors: Vec<u32>,
@@ -103,6 +105,7 @@ impl ExpressionSplit {
             has_kernel: false,
             needs_later_version: false,
             requesting_tasks: Vec::new(),
+            looking_lines: Vec::new(),
             definitions: Definitions::new(rules.answers.dialect()),
             definition_cursors: Vec::new(),
             cached_lines: BTreeMap::new(),
@@ -130,9 +133,18 @@ impl ExpressionSplit {
         self.units.last().map_or(0, |last| last.first_expression + last.expressions())
     }
 
-    /// Returns whether some line may request a scan.
+    /// Returns whether some line may request a scan, or look on after a refusal.
     pub(super) fn may_grow(&self) -> bool {
+        self.has_requesting_line() || !self.looking_lines.is_empty()
+    }
+
+    pub(super) fn has_requesting_line(&self) -> bool {
         !self.requesting_tasks.is_empty()
+    }
+
+    /// Returns the unit of task `index`, if that is a line that looks on after a refusal.
+    pub(super) fn looking_unit(&self, index: u64) -> Option<&SplitUnit> {
+        self.unit_of_task(index).filter(|unit| self.looking_lines.binary_search(&unit.first_task).is_ok())
     }
 
     /// Returns whether task `index` has a line that may request a scan.
@@ -302,6 +314,7 @@ impl ExpressionSplitter {
         let tasks = u32::try_from(line.tasks()).unwrap_or(u32::MAX);
         self.open = None;
         self.split.has_kernel = self.split.has_kernel || line.has_kernel();
+        self.split.looking_lines.extend(line.scan_that_looks_on().map(|_| self.tasks));
         if tasks >= CACHED_LINE_TASKS_MIN {
             self.split.cached_lines.insert(self.tasks, line);
         }

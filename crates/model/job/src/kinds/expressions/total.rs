@@ -113,3 +113,15 @@ pub(super) fn integer_text(value: &BigInt, leading_digits: u32) -> String {
     let (whole, fraction) = digits[..leading_digits.clamp(1, VALUE_DIGITS_MAX) as usize].split_at(1);
     format!("{sign}{whole}.{fraction}…e{exponent}")
 }
+
+/// Names the value of a reducer.
+pub(super) fn noun(goal: Goal) -> &'static str {
+    match goal {
+        Goal::Sum => "sum",
+        Goal::Product => "product",
+        Goal::Min => "minimum",
+        Goal::Max => "maximum",
+        Goal::Last => "last value",
+        Goal::Holds | Goal::Find | Goal::Count => "count",
+    }
+}

@@ -1,5 +1,6 @@
 //! Follows the lines that have requested a scan, from the outcome of their batch to their answer, and derives the
-//! stages that they need. Plans depend on this rule, so it must never change.
+//! stages that they need. Plans depend on this rule, so it must never change. A `for` that is refused at a point
+//! waits in the same way, while it looks on for a counterexample.
 //!
 //! Each such line has one next step. A stage takes the steps of the first lines, as many as it has room for, and the
 //! other lines wait for a later one. No outcome is kept.
@@ -20,14 +21,16 @@ use super::{
     coverage::note_column,
     known_scan::KnownScan,
     line_stage::{LineAction, LineStage, LineStep},
+    look_on::{LookingOn, Sequel},
     point_names,
     requested_scan::{RequestedScan, ScanState},
+    scan_join::ScanJoin,
     scan_task::ScanText,
     scanned::BlockEnd,
     shared_line::LineAnswer,
     split::ExpressionSplit,
 };
-use crate::kinds::{Outcome, Stage, traits::StageDeriver};
+use crate::kinds::{Outcome, Stage, Task, traits::StageDeriver};
 
 #[derive(Debug)]
 pub(super) struct WaitingLines {
@@ -37,6 +40,8 @@ pub(super) struct WaitingLines {
     answered: BTreeMap<u32, LineAnswer>,
     /// The tasks and the line of each step of the current stage that is the line's next one, in order.
     running: Vec<(Range<u64>, u32)>,
+    /// The last line that is cut from its text, and whose scan has met its end.
+    ended_line: Option<u32>,
     stages: usize,
     /// The number of the job's tasks so far.
     tasks: u64,
@@ -55,6 +60,7 @@ enum LinePhase {
     Scanning(Box<RequestedScan>),
     /// Has the answer of the task that evaluates the line again, once that is added.
     Resuming(Option<Answer>),
+    LookingOn(Box<LookingOn>),
 }
 
 impl WaitingLines {
@@ -65,6 +71,7 @@ impl WaitingLines {
             waiting: BTreeMap::new(),
             answered: BTreeMap::new(),
             running: Vec::new(),
+            ended_line: None,
             stages: 0,
         }
     }
@@ -74,8 +81,37 @@ impl WaitingLines {
         self.end_stage();
         match self.waiting.remove(&number) {
             Some(WaitingLine { phase: LinePhase::Scanning(scan), .. }) => scan.interrupted(),
+            Some(WaitingLine { phase: LinePhase::LookingOn(looking), .. }) => looking.answer(),
             _ => self.answered.remove(&number).unwrap_or_else(LineAnswer::undecided),
         }
+    }
+
+    /// Returns whether a line that is cut from its text gets its answer from [`WaitingLines::take_answer`].
+    pub(super) fn has_line(&self, number: u32) -> bool {
+        self.waiting.contains_key(&number)
+    }
+
+    /// Takes an outcome with an end. Only the first of each line counts.
+    fn add_end(&mut self, index: u64, outcome: &Outcome) -> Option<()> {
+        let split = Arc::clone(&self.split);
+        let unit = split.looking_unit(index)?;
+        let number = unit.first_expression;
+        let is_first = self.ended_line.replace(number) != Some(number);
+        let Outcome::Scan(blocks) = outcome else { return None };
+        if !is_first || !matches!(blocks.0.last()?.end, Some(BlockEnd::Refused(..))) {
+            return None;
+        }
+        let line = split.shared_line(unit)?;
+        let Task::Scan(task) = line.task(index - u64::from(unit.first_task)) else { return None };
+        task.check_shape(blocks).ok()?;
+        let mut join = ScanJoin::new(line.scan_that_looks_on()?.clone(), split.rules, false);
+        for block in &blocks.0 {
+            join.add_block(block);
+        }
+        if let Sequel::LookOn(looking) = Sequel::of(join, None) {
+            self.settle(number, task.statement, Vec::new(), ScanState::LookingOn(looking));
+        }
+        Some(())
     }
 
     fn add_batch(&mut self, index: u64, answers: &[Answer]) {
@@ -112,6 +148,7 @@ impl WaitingLines {
     fn settle(&mut self, number: u32, statement: ScanText, mut known: Vec<KnownScan>, state: ScanState) {
         let phase = match state {
             ScanState::Running(scan) => LinePhase::Scanning(scan),
+            ScanState::LookingOn(looking) => LinePhase::LookingOn(looking),
             ScanState::Known(result) => {
                 known.push(*result);
                 LinePhase::Resuming(None)
@@ -142,6 +179,9 @@ impl WaitingLines {
                 LinePhase::Scanning(scan) => self.settle(number, statement, known, scan.end_step()),
                 LinePhase::Resuming(Some(answer)) => self.take_batched(number, statement, known, &answer),
                 LinePhase::Resuming(None) => {}
+                LinePhase::LookingOn(looking) => {
+                    self.answered.insert(number, looking.answer());
+                }
             }
         }
     }
@@ -169,6 +209,7 @@ impl WaitingLine {
         let action = match &self.phase {
             LinePhase::Scanning(scan) => scan.action().clone(),
             LinePhase::Resuming(_) => LineAction::Resume(self.known.clone()),
+            LinePhase::LookingOn(looking) => looking.action(),
         };
         LineStep { line, action }
     }
@@ -177,7 +218,7 @@ impl WaitingLine {
 impl StageDeriver for WaitingLines {
     fn reads(&self, index: u64) -> bool {
         if self.stages == 0 {
-            return self.split.may_request(index);
+            return self.split.may_request(index) || self.split.looking_unit(index).is_some();
         }
         let line = self.locate(index).and_then(|(number, _)| self.waiting.get(&number));
         line.is_some_and(|line| !matches!(&line.phase, LinePhase::Scanning(scan) if scan.has_ended()))
@@ -189,16 +230,18 @@ impl StageDeriver for WaitingLines {
                 && self.split.may_request(index)
             {
                 self.add_batch(index, answers);
+            } else if outcome.ends_search() {
+                self.add_end(index, outcome);
             }
             return;
         }
         let Some((number, task)) = self.locate(index) else { return };
-        match (self.waiting.get_mut(&number).map(|line| &mut line.phase), outcome) {
-            (Some(LinePhase::Scanning(scan)), _) => scan.add(task, outcome),
-            (Some(LinePhase::Resuming(answer)), Outcome::Answers(answers)) => {
-                *answer = answers.first().cloned();
-            }
-            _ => {}
+        let Some(line) = self.waiting.get_mut(&number) else { return };
+        match (&mut line.phase, outcome) {
+            (LinePhase::Scanning(scan), _) => scan.add(task, outcome),
+            (LinePhase::LookingOn(looking), _) => looking.add(outcome, &line.statement, self.split.rules),
+            (LinePhase::Resuming(answer), Outcome::Answers(answers)) => *answer = answers.first().cloned(),
+            (LinePhase::Resuming(_), _) => {}
         }
     }
 

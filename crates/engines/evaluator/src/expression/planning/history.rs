@@ -1,11 +1,11 @@
-//! Finds out whether a `for` or a `find` is better off without running sums.
+//! Finds out whether a `for` or a `find` keeps its plain sums in the answer versions 7 and 8. Nothing here may change,
+//! because signed outcomes depend on it.
 //!
-//! A running sum adds every term up to the last point, also if no point reads it, and fixes the precision of real terms.
-//! So a statement keeps its plain sums if all its points together are quick to evaluate with them. That holds if the sums
-//! are short, or if a condition guards them.
+//! Those versions carry every running sum, also if no point reads it. So a statement keeps its plain sums if all its
+//! points together are quick to evaluate with them.
 
 use arithmetic::control::Control;
-use expression::{SMALL_VALUE_MAX, ScanSource};
+use expression::{SMALL_VALUE_MAX, Scan};
 use job::expressions::{ScanRequest, ScanValue};
 use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
 
@@ -24,12 +24,12 @@ const POINT_UNITS_MIN: u64 = 64;
 /// Returns the request for the whole statement without running sums, if that is quick. A box of small values is not
 /// tried, as its running sums have few terms.
 pub(super) fn plain_request(
-    source: &ScanSource,
+    scan: &Scan,
     captured: &[Option<ScanValue>],
     rules: AnswerRules,
     control: &Control,
 ) -> Result<Option<ScanRequest>, EvalStop> {
-    let scan = ScanRequest::plain_scan_without_sides(source, None, captured).ok_or_else(malformed)?;
+    let scan = scan.clone().with_plain_sums();
     let request = sides::plan(scan.clone(), None, captured.to_vec(), rules, control)?.request;
     let is_box = request.sides.len() == scan.header.variables.len() && request.hulls == 0;
     let is_small = |end: i128| end.unsigned_abs() <= SMALL_VALUE_MAX;
@@ -46,8 +46,9 @@ pub(super) fn plain_request(
     let point_rules = PointRules { answers: rules, point_units: units_left, captured, control };
     let trial = PointEvaluator::new(&scan, point_rules).and_then(|evaluator| {
         (0..positions).try_for_each(|position| {
-            let spent = evaluator.spent_units(&scan.point_at(position), units_left)?;
-            units_left = units_left.saturating_sub(spent.max(POINT_UNITS_MIN));
+            let trial = evaluator.trial_without_checksum(&scan.point_at(position), units_left)?;
+            trial.value.map_err(|refusal| EvalStop::Refused(Box::new(refusal)))?;
+            units_left = units_left.saturating_sub(trial.spent_units.max(POINT_UNITS_MIN));
             Ok(())
         })
     });

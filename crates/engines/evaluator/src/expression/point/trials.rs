@@ -1,0 +1,132 @@
+//! Evaluates points on trial, to learn what they cost and which running sums they read.
+
+use arithmetic::control::Cancelled;
+use expression::Goal;
+use job::expressions::{Message, Refusal, RefusalKind, Words};
+
+use super::{Carried, PointAttempt, PointEvaluator, PointValue, Untested, fixed_values};
+use crate::expression::{evaluator::Evaluator, evidence::Evidence, fixed::FixedValue, work::EvalStop};
+
+/// Stands for a running sum on trial. It is not 0 or 1, at which many functions are undefined.
+const GUESSED_SUM: i128 = 3;
+
+/// Which running sums a point reads, if each of them has a guessed value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SumsRead {
+    All,
+    NotAll,
+    /// It reads none, and ends the scan.
+    NoneAtEnd,
+}
+
+/// The value of a point, and what it has cost.
+#[derive(Debug)]
+pub(crate) struct PointTrial {
+    pub(crate) value: Result<PointValue, Refusal>,
+    pub(crate) spent_units: u64,
+    /// Whether every number was an integer of 128 bits.
+    pub(crate) has_only_words: bool,
+}
+
+/// Returns the value of the running sum `index` while its terms are not added up. A point that reads the sum ends with
+/// this refusal, and no outcome holds it. It is one for work, since no form postpones those.
+pub(crate) fn missing_sum(index: usize) -> Carried {
+    Err(Refusal { kind: RefusalKind::Work, message: Words::TooLongLeadIn.of([Message::shown(index)]) })
+}
+
+/// The inverse of [`missing_sum`].
+pub(crate) fn missing_sum_index(refusal: &Refusal) -> Option<usize> {
+    let Message::Words(Words::TooLongLeadIn, arguments) = &refusal.message else { return None };
+    let [Message::Text(index)] = &arguments[..] else { return None };
+    index.parse().ok()
+}
+
+impl PointEvaluator<'_> {
+    /// Evaluates a point within `units` of work. The variables of a `with` in `carried` change as the point demands, also
+    /// if its body is then refused. They are removed if they have no value.
+    pub(crate) fn trial(
+        &self,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        self.trial_with(
+            Evidence::of_point(self.rules.answers.answers, point, self.has_gate),
+            point,
+            carried,
+            units,
+        )
+    }
+
+    /// Like [`Self::trial`] for a scan that carries nothing, without the work for the checksum.
+    pub(in crate::expression) fn trial_without_checksum(
+        &self,
+        point: &[i128],
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        self.trial_with(Evidence::Ignored, point, &mut Vec::new(), units)
+    }
+
+    fn trial_with(
+        &self,
+        evidence: Evidence,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        let mut evaluator = self.evaluator(point, units, evidence);
+        let value = match self.tried_value(&mut evaluator, point, carried) {
+            Ok(value) => Ok(value),
+            Err(EvalStop::Refused(refusal)) => Err(*refusal),
+            Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+        };
+        Ok(PointTrial {
+            value,
+            spent_units: evaluator.spent_units(),
+            has_only_words: evaluator.has_only_words(),
+        })
+    }
+
+    fn tried_value(
+        &self,
+        evaluator: &mut Evaluator<'_>,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+    ) -> Result<PointValue, EvalStop> {
+        let first_slot = self.constants.len() + point.len();
+        evaluator.carry(first_slot, carried);
+        let state = if self.nexts.is_empty() { Vec::new() } else { std::mem::take(carried) };
+        let untested = Untested::GuardsAndFilter;
+        let attempt = PointAttempt { point, untested, carried: &[], units: 0, trusts_probable_primes: false };
+        let filter = self.filter(evaluator, &attempt)?;
+        if filter.is_false() {
+            carried.extend(state);
+            return Ok(PointValue::Filtered);
+        }
+        if !self.nexts.is_empty() {
+            filter.settled("with")?;
+            *carried = fixed_values(evaluator, &self.nexts)?;
+            evaluator.carry(first_slot, carried);
+        }
+        self.value(evaluator, filter)
+    }
+
+    /// Returns which running sums a point reads, and the work for finding that out. Each evaluation may take `units`.
+    pub(crate) fn sums_read(&self, point: &[i128], units: u64) -> Result<(SumsRead, u64), Cancelled> {
+        let count = self.scan.running.as_ref().map_or(0, |running| running.sums.len());
+        let mut sums: Vec<Carried> = (0..count).map(missing_sum).collect();
+        let mut spent_units = 0;
+        for read in 0..count {
+            let trial = self.trial(point, &mut sums, units)?;
+            spent_units += trial.spent_units;
+            let Some(index) = trial.value.as_ref().err().and_then(missing_sum_index) else {
+                let is_counterexample =
+                    self.scan.goal == Goal::Holds && trial.value == Ok(PointValue::Boolean(false));
+                let is_end = read == 0 && (is_counterexample || trial.value.is_err());
+                return Ok((if is_end { SumsRead::NoneAtEnd } else { SumsRead::NotAll }, spent_units));
+            };
+            sums[index] = Ok(FixedValue::Word(GUESSED_SUM));
+        }
+        Ok((SumsRead::All, spent_units))
+    }
+}
