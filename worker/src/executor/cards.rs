@@ -5,14 +5,14 @@
 use std::{sync::Arc, time::Instant};
 
 use arithmetic::control::{Control, Whereabouts};
-use job::{pieces::PieceSource, task::Task};
+use job::{comparison::ComparedPlace, pieces::PieceSource, task::Task};
 use tokio::sync::oneshot;
 use transport::task;
 use wire::{card_note::CardNote, domain::Engine, message::EngineIntroduction, unit::Unit};
 
 use super::{
-    Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, TracedOutcome, control_of, has_checkpoints,
-    panicked, units::StayCheck,
+    Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, TracedOutcome, comparison::objection,
+    control_of, has_checkpoints, panicked, units::StayCheck,
 };
 use crate::{
     load::cards::WorkRoute,
@@ -117,7 +117,14 @@ impl Executor {
         let _routed = self.placer.meter.enter(WorkRoute::Card(card.unit));
         let start = Instant::now();
         let outcome = self.gpus.run(card.unit, task, control).map_err(|_| NotComputed::Cancelled)?;
-        let Some(outcome) = outcome else { return Ok(None) };
+        let Some(outcome) = outcome else {
+            // The cores' own sample might miss a difference that the card's process has met.
+            let repeat = |place| self.on_pool(|| compute::engine::compare_at(task, place, control));
+            let repeated = control.extension::<ComparedPlace>().map(repeat).transpose();
+            let difference = repeated.map_err(|_| NotComputed::Cancelled)?.flatten();
+            let object = |difference| objection(task, formula, Box::new(difference), start.elapsed());
+            return difference.map(object).transpose();
+        };
         // Any card may have written the checkpoints.
         let unit =
             checkpoints.as_ref().is_none_or(|checkpoints| !checkpoints.is_resuming).then_some(card.unit);

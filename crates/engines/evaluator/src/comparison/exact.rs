@@ -27,7 +27,7 @@ use crate::expression::{
     quick::WordFraction,
 };
 
-/// A [`PointEvaluator`] that has the reference look over its shoulder. It dereferences to the evaluator for the methods that
+/// A [`PointEvaluator`] that compares some of its results with the reference. It dereferences to the evaluator for the methods that
 /// evaluate nothing.
 #[derive(Debug)]
 pub(crate) struct ComparedEvaluator<'s> {
@@ -71,6 +71,10 @@ impl<'s> ComparedEvaluator<'s> {
         }
     }
 
+    pub(crate) fn set_point_units(&mut self, point_units: u64) {
+        self.exact.set_point_units(point_units);
+    }
+
     pub(crate) fn subject(&self) -> Option<Arc<Subject>> {
         self.subject.clone()
     }
@@ -89,7 +93,7 @@ impl<'s> ComparedEvaluator<'s> {
     #[inline]
     fn drawn_point(&self, point: &[i128]) -> Option<(&Subject, u64)> {
         if let Some(subject) = self.drawn(point) {
-            self.owes_point.store(subject.scan.running.is_some(), Ordering::Relaxed);
+            self.owes_point.store(subject.running_sums().is_some(), Ordering::Relaxed);
             return Some((subject, POINT_UNITS_MAX));
         }
         let subject = self.subject.as_deref().filter(|_| self.owes_point.load(Ordering::Relaxed))?;
@@ -118,7 +122,7 @@ impl<'s> ComparedEvaluator<'s> {
             drawn = Some((POINT_UNITS_MAX, values_of(carried)));
         }
         let mut earlier = None;
-        if subject.scan.running.is_some() && (drawn.is_some() || is_repeated) {
+        if subject.running_sums().is_some() && (drawn.is_some() || is_repeated) {
             let at = SumsAt { point: point.to_vec(), sums: values_of(carried) };
             earlier = self.earlier.lock().unwrap_or_else(PoisonError::into_inner).replace(at);
         }

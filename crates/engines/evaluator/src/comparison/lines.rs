@@ -13,7 +13,6 @@ use reference::{Evaluation, Limits, Stop, Trace, Traced, Value};
 use super::{
     allowance::{self, INDEBTED_POINT_UNITS_MAX, POINT_UNITS_MAX, random_index},
     printed::printed_number,
-    task::shortened,
     written::PRECISION_BITS,
 };
 
@@ -306,5 +305,5 @@ fn contrast_line(
         return None;
     };
     let place = ComparedPlace { part: u32::try_from(index).ok()?, ..ComparedPlace::default() };
-    Some(shortened(Difference { place, point: format!("`{}`", quoted(statement)), fast, reference }))
+    Some(Difference { place, point: format!("`{}`", quoted(statement)), fast, reference })
 }

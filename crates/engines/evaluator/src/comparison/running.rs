@@ -39,7 +39,7 @@ impl Subject {
         at: &SumsAt,
         earlier: Option<&SumsAt>,
     ) -> Option<Contrast> {
-        let running = self.scan.running.as_ref()?;
+        let running = self.running_sums()?;
         let (outer, [value, ..]) = at.point.split_at(running.variable) else { return None };
         let earlier = earlier.filter(|earlier| {
             let distance = value.saturating_sub(earlier.point[running.variable]);

@@ -3,7 +3,7 @@
 use std::{fmt, sync::Arc};
 
 use arithmetic::control::Cancelled;
-use expression::Scan;
+use expression::{RunningSums, Scan};
 use job::expressions::{ComparedPlace, ComparedRun, Difference, point_names};
 use reference::{Evaluation, Stop, Trace, Traced, Value};
 use rug::Integer;
@@ -17,7 +17,7 @@ use crate::routine::FoldedChecksum;
 
 /// The numbers of the parts in a [`ComparedPlace`].
 const WHOLE_PART: u32 = 0;
-const FILTER_PART: u32 = 1;
+const VARIANT_PART: u32 = 1;
 const FIRST_TERMS_PART: u32 = 2;
 
 /// A scan of the fast pass, with what the reference needs to evaluate its points.
@@ -163,16 +163,21 @@ impl Subject {
         }
     }
 
-    /// `scan` has the terms of one of this scan's running sums, or a filter alone.
+    /// `scan` has the terms of one of this scan's running sums, or is a variant of it, such as its filter alone.
     pub(super) fn for_part(&self, scan: &Scan) -> Self {
         let mut sums = (FIRST_TERMS_PART..).zip(self.scan.running.iter().flat_map(|running| &running.sums));
         Self {
             comparison: Arc::clone(&self.comparison),
             scan: scan.clone(),
-            part: sums.find(|(_, sum)| sum.terms == *scan).map_or(FILTER_PART, |(part, _)| part),
+            part: sums.find(|(_, sum)| sum.terms == *scan).map_or(VARIANT_PART, |(part, _)| part),
             rewritten: Some(Loop::of_scan(scan)),
             fast_constants: self.fast_constants.clone(),
         }
+    }
+
+    /// A part has only placeholders for the running sums.
+    pub(super) fn running_sums(&self) -> Option<&RunningSums> {
+        self.scan.running.as_ref().filter(|_| self.part == WHOLE_PART)
     }
 
     pub(super) fn own_loop(&self) -> &Loop {

@@ -17,8 +17,6 @@ use super::{
 /// A task compares something in its first chunk, and then in every chunk whose number is a power of this, even if its
 /// thread is in debt.
 const OBLIGATORY_CHUNK_RATIO: u32 = 16;
-/// A text in a difference is cut after this many characters.
-const SHOWN_CHARS_MAX: usize = 200;
 
 /// Which points are compared.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,16 +102,7 @@ impl Comparison {
 
     /// Keeps a difference, and returns the error that stops the scan.
     pub(super) fn report(&self, difference: Difference) -> Cancelled {
-        self.difference.get_or_init(|| shortened(difference));
+        self.difference.get_or_init(|| difference);
         Cancelled
     }
-}
-
-pub(super) fn shortened(mut difference: Difference) -> Difference {
-    for text in [&mut difference.point, &mut difference.fast, &mut difference.reference] {
-        if let Some((end, _)) = text.char_indices().nth(SHOWN_CHARS_MAX) {
-            text.replace_range(end.., "…");
-        }
-    }
-    difference
 }

@@ -4,8 +4,11 @@
 mod accelerator;
 mod chunk;
 mod history;
+mod lazy_sums;
+mod look_on;
 mod ordered;
 mod part;
+mod plain_sums;
 mod running;
 mod scanner;
 mod split;
@@ -100,15 +103,13 @@ pub fn compare_at(
     control: &Control,
 ) -> Result<Option<Difference>, Cancelled> {
     let pass = FastPass::new(task, Some(Choice::At(place.clone())), control);
-    let repeated = match (place.run, place.point.split_last()) {
-        (Some(run), Some((_, outer))) => match TaskScanner::new(&pass, task.first..=task.last, true) {
-            Ok(TaskScanner::Pointwise { scanner, .. }) => {
+    let repeated =
+        match (place.run, place.point.split_last(), TaskScanner::new(&pass, task.first..=task.last, true)) {
+            (Some(run), Some((_, outer)), Ok(TaskScanner::Pointwise { scanner, .. })) => {
                 scanner.repeat(&PointRun { outer: outer.to_vec(), first: run.first, length: run.length })
             }
-            _ => control.check(),
-        },
-        _ => scan_blocks(&pass, ScanProgress::default(), &CpuOnly, &mut |_| {}).map(drop),
-    };
+            _ => scan_blocks(&pass, ScanProgress::default(), &CpuOnly, &mut |_| {}).map(drop),
+        };
     match pass.concluded(repeated) {
         Ok(()) => Ok(None),
         Err(ScanError::Differs(difference)) => Ok(Some(*difference)),
@@ -123,6 +124,9 @@ fn scan_blocks<A: Accelerator>(
     save: &mut dyn FnMut(&ScanProgress),
 ) -> Result<Vec<ScannedBlock>, A::Error> {
     let FastPass { task, control, .. } = *pass;
+    if let Some(block) = looked_on(pass, &(task.first..=task.last), true)? {
+        return Ok(vec![block]);
+    }
     let mut scanner = match TaskScanner::new(pass, task.first..=task.last, true) {
         Ok(scanner) => scanner,
         Err(stop) => return Ok(vec![refused_block(stop)?]),
@@ -242,6 +246,9 @@ fn block_on_cpu(
     start: BlockStart<'_>,
     uses_routines: bool,
 ) -> Result<ScannedBlock, Cancelled> {
+    if let Some(block) = looked_on(pass, &positions, uses_routines)? {
+        return Ok(block);
+    }
     let task = pass.task;
     let mut scanner = match TaskScanner::new(pass, positions.clone(), uses_routines) {
         Ok(scanner) => scanner,
@@ -294,6 +301,21 @@ fn with_slip(scan: &Scan) -> Scan {
         sum.offset = sum.offset.saturating_sub(2);
     }
     scan
+}
+
+/// Returns the block of a task that [looks on](ScanTask::looks_on), and `None` for any other task.
+fn looked_on(
+    pass: &FastPass<'_>,
+    positions: &RangeInclusive<u128>,
+    uses_routines: bool,
+) -> Result<Option<ScannedBlock>, Cancelled> {
+    let FastPass { task, control, .. } = *pass;
+    let Some((scan, _)) = pass.scan.as_ref().filter(|_| task.looks_on && !positions.is_empty()) else {
+        return Ok(None);
+    };
+    let rules = point_rules(task, scan, control);
+    let block = look_on::scan(task, scan, positions, rules, uses_routines, pass.comparison.as_ref());
+    block.or_else(refused_block).map(Some)
 }
 
 /// The scanner of a task, with what it has learned about its speed.

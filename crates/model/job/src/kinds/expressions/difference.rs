@@ -22,8 +22,8 @@ pub struct Difference {
 /// All that a worker needs, beside the task, to repeat a comparison.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComparedPlace {
-    /// In a batch, the index of the expression. In a scan, 0 stands for the statement itself, 1 for a filter alone, and
-    /// 2 + i for the terms of running sum i.
+    /// In a batch, the index of the expression. In a scan, 0 stands for the statement itself, 1 for a variant of it such
+    /// as its filter alone, and 2 + i for the terms of running sum i.
     pub part: u32,
     pub point: Point,
     /// The points that a routine has evaluated together with `point`, if the result does not depend on any before them.
