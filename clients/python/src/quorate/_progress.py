@@ -28,6 +28,8 @@ class Search:
     count: int | None
     #: The first hits of a `find`: integers, or tuples of them if it has several variables.
     hits: tuple[int | tuple[int, ...], ...]
+    #: The refusal of a `for` that now looks on for a counterexample.
+    refusal: str | None = None
 
     @classmethod
     def of(cls, progress: dict[str, Any]) -> Search | None:
@@ -35,12 +37,15 @@ class Search:
         search = progress.get("search")
         if not search:
             return None
-        return cls(search["statement"], search["settled"], search["count"], tuple(map(_point, search["hits"])))
+        hits = tuple(map(_point, search["hits"]))
+        return cls(search["statement"], search["settled"], search["count"], hits, search.get("refusal"))
 
     def __str__(self) -> str:
         parts = [] if self.count is None else [f"hits so far: {self.count:,}"]
         if self.settled:
             parts.append(f"settled up to {self.settled}")
+        if self.refusal:
+            parts.append(f"{self.refusal}; looking on for a counterexample")
         if self.hits:
             parts.append(f"first hits: {', '.join(map(str, self.hits))}")
         return "; ".join(parts)
