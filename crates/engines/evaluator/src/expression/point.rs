@@ -16,7 +16,7 @@ use wire::limits::{CARRIED_BITS_MAX, WORK_UNITS_MAX};
 
 use self::values::VariableCode;
 pub(crate) use self::{
-    trials::{SumsRead, missing_sum, missing_sum_index},
+    trials::{SumsRead, UNREAD_TERM_UNITS_MAX, missing_sum, missing_sum_index},
     values::VariableValues,
 };
 use super::{

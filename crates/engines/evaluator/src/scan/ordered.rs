@@ -36,7 +36,7 @@ use crate::{
     expression::{
         EvalStop,
         fixed::FixedValue,
-        point::{Carried, PointResult, SUM_TERMS_MAX, SumsRead, Untested},
+        point::{Carried, PointResult, SUM_TERMS_MAX, SumsRead, UNREAD_TERM_UNITS_MAX, Untested},
     },
     routine::{FoldedChecksum, PointRun},
 };
@@ -354,11 +354,22 @@ impl<'s> OrderedScanner<'s> {
             .take(usize::try_from(points.div_ceil(TRIED_SHARE).min(TRIED_POINTS_MAX)).unwrap_or(1))
         {
             let point = [&outer[..], &[first + i128::from(index)]].concat();
-            if self.stage.whole.evaluator.sums_read(&point, TRIED_POINT_UNITS)?.0 == SumsRead::All {
-                return Ok(true);
+            match self.stage.whole.evaluator.sums_read(&point, TRIED_POINT_UNITS)?.0 {
+                SumsRead::All => return Ok(true),
+                SumsRead::Part => return self.has_quick_terms(&point),
+                SumsRead::None | SumsRead::NoneAtEnd => {}
             }
         }
         Ok(false)
+    }
+
+    fn has_quick_terms(&self, point: &[i128]) -> Result<bool, Cancelled> {
+        for terms in &self.sums {
+            if !terms.stage.whole.evaluator.has_quick_term(terms.sum, point, UNREAD_TERM_UNITS_MAX)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Adds consecutive runs of one row. Returns false, and adds nothing, unless their running sums are words. It

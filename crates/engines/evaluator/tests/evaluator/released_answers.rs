@@ -115,14 +115,14 @@ fn terms_that_no_point_reads_are_not_added() {
         ("find n in 1..=10^6 if n < 30: is_prime(sum(k in 1..=n: k^k))", "2, 5, 6, 10"),
         ("for n in 1..=10^6: if(n < 300, sum(k in 1..=n: k^k), n) > 0", "true"),
         ("for n in 2..=10^9: sum(k in 1..=n: k^k) < 10^50", "false (smallest counterexample 33)"),
-        ("for n in 1..=10^6: sum(k in 1..=n: k) > 0 and (n > 9 or sum(k in 1..=n: k^k) > 0)", "true"),
+        ("for n in 1..=30000: sum(k in 1..=n: k) > 0 and (n > 9 or sum(k in 1..=n: k^(30*k)) > 0)", "true"),
         ("for n in 10^12..=10^12 + 10^6: n > 100 or sum(k in 1..=n: moebius(k)) < 5", "true"),
         (
             "for n in 10^12..=10^12 + 10^6: n != 10^12 and sum(k in 1..=n: moebius(k)) < 5",
             "false (smallest counterexample 1000000000000)",
         ),
         ("for a in 1..=2, n in 1..=3 * 10^5: n > 9 or sum(k in 1..=n: k^k + a) > 0", "true"),
-        ("for n in 1..=10^5, m in 1..=2: n > 9 or sum(k in 1..=n: k^k / 3) > m / 7", "true"),
+        ("for n in 1..=20000, m in 1..=2: n > 9 or sum(k in 1..=n: k^(9*k) / 3) > m - 2", "true"),
         ("exists(n in 1..=10^6 if n < 20: sum(k in 1..=n: k^k) < 0)", "false"),
         ("sum(n in 1..=10^6: if(n < 4, sum(k in 1..=n: k^k), 1))", "1000035"),
         (

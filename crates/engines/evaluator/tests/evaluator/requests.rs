@@ -249,6 +249,13 @@ fn a_request_has_the_sides_and_the_passes_of_its_statement() {
             0,
             Independent,
         ),
+        (
+            "for n in 1..=10^9: sum(k in 1..=n: moebius(k)) < n or sum(k in 1..=n: omega(k)) > 0",
+            vec![(1, 1_000_000_000)],
+            0,
+            0,
+            RunningSums,
+        ),
         ("for n in 1..=10^6: sum(k in 1..=n: 1/k) > ln(n)", vec![(1, 1_000_000)], 0, 0, InOrder),
         ("for n in 1..=10^6: sum(k in 1..=n: gcd(k, n)) > 0", vec![(1, 1_000_000)], 0, 0, Independent),
         ("for n in 1..=9 with s = 0 then s + n: s > 0", vec![(1, 9)], 0, 0, InOrder),

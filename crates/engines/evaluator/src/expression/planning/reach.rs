@@ -8,12 +8,12 @@ use std::ops::{ControlFlow, RangeInclusive};
 
 use arithmetic::control::{Cancelled, Control};
 use expression::{Goal, OPEN_SIDE_SPAN, Passes, RunningSums, Scan};
-use job::expressions::{RefusalKind, ScanValue};
+use job::expressions::ScanValue;
 use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
 
 use super::sides::SHARED_LEAD_IN_MIN;
 use crate::expression::{
-    point::{PointEvaluator, PointRules, SumsRead, Untested, VariableValues},
+    point::{PointEvaluator, PointRules, SumsRead, UNREAD_TERM_UNITS_MAX, VariableValues},
     rules::AnswerRules,
     work::EvalStop,
 };
@@ -42,7 +42,10 @@ pub(super) fn with_chosen_sums(
     let point_rules =
         PointRules { answers: rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured, control };
     let is_carried = match PointEvaluator::new(&scan, point_rules) {
-        Ok(evaluator) => Prober { scan: &scan, running, evaluator }.is_worth_carrying()?,
+        Ok(evaluator) => {
+            let terms = running.sums.iter().map(|sum| evaluator.for_part(&sum.terms)).collect();
+            Prober { scan: &scan, running, evaluator, terms }.is_worth_carrying()?
+        }
         Err(EvalStop::Refused(_)) => false,
         Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
     };
@@ -53,6 +56,8 @@ struct Prober<'s> {
     scan: &'s Scan,
     running: &'s RunningSums,
     evaluator: PointEvaluator<'s>,
+    /// The evaluator of each sum's terms.
+    terms: Vec<PointEvaluator<'s>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,7 +68,7 @@ enum Direction {
     Backward,
 }
 
-/// A search for a point that reads all sums.
+/// A search for a point that reads the sums: all of them, or some if all have quick terms.
 struct Probe {
     direction: Direction,
     units_left: u64,
@@ -84,26 +89,14 @@ impl Prober<'_> {
             _ => false,
         };
         let may_end_before_lead_in = has_long_lead_in && self.reading_point(Direction::Forward)?.is_none();
-        Ok(!may_end_before_lead_in && self.has_quick_terms_at(late_point[0])?)
+        Ok(!may_end_before_lead_in && self.has_quick_terms(&late_point, EAGER_TERM_UNITS_MAX)?)
     }
 
-    /// Returns whether the terms that the sums gain at `value` of the first variable are cheap.
-    fn has_quick_terms_at(&self, value: i128) -> Result<bool, Cancelled> {
-        for sum in &self.running.sums {
-            let mut terms = self.evaluator.for_part(&sum.terms);
-            terms.set_point_units(EAGER_TERM_UNITS_MAX);
-            match terms.evaluate(
-                &[value.saturating_add(sum.offset.into())],
-                Untested::Filter,
-                &mut Vec::new(),
-            ) {
-                Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
-                Err(EvalStop::Refused(refusal))
-                    if matches!(refusal.kind, RefusalKind::Work | RefusalKind::Size) =>
-                {
-                    return Ok(false);
-                }
-                _ => {}
+    /// Returns whether each term that the sums gain at `point` takes at most `units`.
+    fn has_quick_terms(&self, point: &[i128], units: u64) -> Result<bool, Cancelled> {
+        for (sum, terms) in self.running.sums.iter().zip(&self.terms) {
+            if !terms.has_quick_term(sum, point, units)? {
+                return Ok(false);
             }
         }
         Ok(true)
@@ -115,15 +108,22 @@ impl Prober<'_> {
         Ok(is_found.then_some(probe.point))
     }
 
-    /// Tries the points that begin with `probe.point`. A break says whether one has read all sums.
+    /// Tries the points that begin with `probe.point`. A break says whether one has read the sums.
     fn descend(&self, probe: &mut Probe) -> Result<ControlFlow<bool>, Cancelled> {
         if probe.point.len() == self.scan.header.variables.len() {
             let (read, units) = self.evaluator.sums_read(&probe.point, RANGE_VALUE_WORK_UNITS_MAX)?;
             probe.units_left = probe.units_left.saturating_sub(units);
             return Ok(match read {
                 SumsRead::All => ControlFlow::Break(true),
+                SumsRead::Part if self.has_quick_terms(&probe.point, UNREAD_TERM_UNITS_MAX)? => {
+                    ControlFlow::Break(true)
+                }
+                SumsRead::Part => {
+                    probe.units_left = probe.units_left.saturating_sub(UNREAD_TERM_UNITS_MAX);
+                    ControlFlow::Continue(())
+                }
                 SumsRead::NoneAtEnd if probe.direction == Direction::Forward => ControlFlow::Break(false),
-                SumsRead::NoneAtEnd | SumsRead::NotAll => ControlFlow::Continue(()),
+                SumsRead::NoneAtEnd | SumsRead::None => ControlFlow::Continue(()),
             });
         }
         let values: Box<dyn Iterator<Item = i128>> = match (self.values(&probe.point)?, probe.direction) {

@@ -1,7 +1,7 @@
 //! Evaluates points on trial, to learn what they cost and which running sums they read.
 
 use arithmetic::control::Cancelled;
-use expression::Goal;
+use expression::{Goal, RunningSum};
 use job::expressions::{Message, Refusal, RefusalKind, Words};
 
 use super::{Carried, PointAttempt, PointEvaluator, PointValue, Untested, fixed_values};
@@ -9,12 +9,16 @@ use crate::expression::{evaluator::Evaluator, evidence::Evidence, fixed::FixedVa
 
 /// Stands for a running sum on trial. It is not 0 or 1, at which many functions are undefined.
 const GUESSED_SUM: i128 = 3;
+/// If a point reads some running sums, the others are added up along with them, provided that a term takes at most this.
+pub(crate) const UNREAD_TERM_UNITS_MAX: u64 = 1 << 16;
 
 /// Which running sums a point reads, if each of them has a guessed value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SumsRead {
     All,
-    NotAll,
+    /// At least one, but not all.
+    Part,
+    None,
     /// It reads none, and ends the scan.
     NoneAtEnd,
 }
@@ -111,6 +115,20 @@ impl PointEvaluator<'_> {
         self.value(evaluator, filter)
     }
 
+    /// Returns whether the term that a running sum gains at `point` of its scan takes at most `units`. This is the
+    /// evaluator of the sum's terms.
+    pub(crate) fn has_quick_term(
+        &self,
+        sum: &RunningSum,
+        point: &[i128],
+        units: u64,
+    ) -> Result<bool, Cancelled> {
+        let variable = sum.terms.header.variables.len() - 1;
+        let term = [&point[..variable], &[point[variable].saturating_add(sum.offset.into())]].concat();
+        let trial = self.trial(&term, &mut Vec::new(), units)?;
+        Ok(!trial.value.is_err_and(|refusal| matches!(refusal.kind, RefusalKind::Work | RefusalKind::Size)))
+    }
+
     /// Returns which running sums a point reads, and the work for finding that out. Each evaluation may take `units`.
     pub(crate) fn sums_read(&self, point: &[i128], units: u64) -> Result<(SumsRead, u64), Cancelled> {
         let count = self.scan.running.as_ref().map_or(0, |running| running.sums.len());
@@ -122,8 +140,12 @@ impl PointEvaluator<'_> {
             let Some(index) = trial.value.as_ref().err().and_then(missing_sum_index) else {
                 let is_counterexample =
                     self.scan.goal == Goal::Holds && trial.value == Ok(PointValue::Boolean(false));
-                let is_end = read == 0 && (is_counterexample || trial.value.is_err());
-                return Ok((if is_end { SumsRead::NoneAtEnd } else { SumsRead::NotAll }, spent_units));
+                let sums_read = match read {
+                    0 if is_counterexample || trial.value.is_err() => SumsRead::NoneAtEnd,
+                    0 => SumsRead::None,
+                    _ => SumsRead::Part,
+                };
+                return Ok((sums_read, spent_units));
             };
             sums[index] = Ok(FixedValue::Word(GUESSED_SUM));
         }
