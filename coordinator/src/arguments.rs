@@ -786,6 +786,7 @@ pub struct ResultArgs {
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("claim").multiple(true).conflicts_with_all(["value", "trust", "recheck", "sample", "plain", "seed", "data"])
     .args(["constant", "decimals", "method", "strict", "out", "embedded", "workers", "embedded_liar", "no_gpu"]))]
+#[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]
 pub struct Verify {
     /// A certificate such as results/NAME/certificate.quorate, a folder of results, or a file of digits
     pub file: PathBuf,

@@ -106,7 +106,7 @@ pub enum AloneError {
     #[error("task {index} has no outcome: {reason}")]
     Engine { index: u64, reason: String },
     #[error("task {index} has no outcome, because of a defect of Quorate: {difference}; please report it")]
-    Differs { index: u64, difference: Box<job::expressions::Difference> },
+    Differs { index: u64, difference: Box<job::comparison::Difference> },
     #[error(
         "--gpu: no task of this job has a GPU kernel; there are kernels for hexadecimal digits, ranges of integers, \
          and a million decimals or more; omit --gpu"

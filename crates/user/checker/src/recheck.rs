@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use client::exit::CommandError;
 use indicatif::{ProgressBar, ProgressStyle};
-use job::{expressions::Difference, outcome::Outcome, plan::Plan, task::Task};
+use job::{comparison::Difference, outcome::Outcome, plan::Plan, task::Task};
 use user_files::local_pieces::LocalPieces;
 use wire::digest::Digest;
 use worker::{

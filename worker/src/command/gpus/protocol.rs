@@ -100,7 +100,7 @@ pub(crate) enum CardReply {
     /// No kernel does this work, or it was cancelled.
     Declined,
     /// The task is declined, since the CPU of the card's process differs from the reference evaluator here.
-    Differs(Box<job::expressions::ComparedPlace>),
+    Differs(Box<job::comparison::ComparedPlace>),
     Listing(AdapterListing),
     /// The fastest first.
     Variants(Vec<Variant>),

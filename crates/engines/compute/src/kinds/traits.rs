@@ -5,7 +5,7 @@ use std::{error::Error, num::NonZeroUsize};
 use arithmetic::control::{Cancelled, Control, HardwareFault};
 use digits::constants::Witness;
 use job::{
-    expressions::{ComparedPlace, Difference},
+    comparison::{ComparedPlace, Difference},
     outcome::Outcome,
 };
 use wire::formula::Formula;

@@ -11,7 +11,7 @@ use reference::{Evaluation, Traced, Value};
 
 use super::{
     allowance::scrambled,
-    subject::{Contrast, Contribution, PlainPoint, Subject, listed},
+    subject::{Contrast, Contribution, PlainPoint, Subject},
     written::Loop,
 };
 
@@ -112,11 +112,10 @@ impl Subject {
                 rewritten.contribution.describe(written.role),
                 plain.contribution.describe(written.role),
             )
-        } else if sides(&plain).zip(sides(&rewritten)).any(|(plain, rewritten)| plain.differs_from(rewritten))
-        {
-            Contrast::new(listed(&rewritten.trace), listed(&plain.trace))
         } else {
-            return None;
+            let mut pairs = sides(&rewritten).zip(sides(&plain));
+            let (rewritten, plain) = pairs.find(|(rewritten, plain)| plain.differs_from(rewritten))?;
+            Contrast::new(format!("the side {rewritten}"), plain)
         };
         let named = point_names::named(&self.scan, &short);
         Some(Contrast {

@@ -130,7 +130,9 @@ impl Loop {
         let filter_events = evaluation.trace().events.len();
         let mut nexts = Vec::new();
         if let Some(recurrence) = recurrence.filter(|_| passes) {
-            carried.iter().for_each(|value| evaluation.bind(value.clone()));
+            for value in carried {
+                evaluation.bind(value.clone());
+            }
             nexts = recurrence.nexts.iter().map(|next| evaluation.value(next)).collect::<Result<_, _>>()?;
             let trace = std::mem::take(evaluation.trace());
             evaluation.restart(variables().chain(nexts.iter().cloned().map(Ok)));
@@ -278,11 +280,14 @@ impl Subject {
 }
 
 /// Lists the values that a point has compared or tested.
-pub(super) fn listed(trace: &Trace) -> String {
+fn listed(trace: &Trace) -> String {
+    if trace.events.is_empty() {
+        return "no values".to_owned();
+    }
     let shown = trace.events.iter().map(|event| match event {
         Traced::Side(side) => side.to_string(),
         Traced::Decision(truth) => truth.to_string(),
         Traced::Turns(turns) => format!("a loop of {turns} turns"),
     });
-    format!("[{}]", shown.collect::<Vec<_>>().join(", "))
+    format!("the values {}", shown.collect::<Vec<_>>().join(", "))
 }

@@ -166,7 +166,7 @@ impl LazySums {
             let Some(index) = missing_sum_index(refusal) else { return result };
             let gap = value.saturating_sub(self.sums[index].reached);
             self.catch_up(sources, index, value)?;
-            carried[index] = self.sums[index].value.clone();
+            carried[index].clone_from(&self.sums[index].value);
             if gap <= PREFETCHING_GAP_MAX || sources.terms[index].sum.terms.has_fractions {
                 self.prefetch(&sources.terms[index], index, horizon)?;
             }

@@ -281,7 +281,7 @@ impl<'a> Search<'a, '_> {
     /// Like [`Self::in_pieces`], for a scan with a `with`. Its variables need all points from the first position on.
     fn in_order(&mut self, positions: &RangeInclusive<u128>) -> Result<Option<BlockEnd>, EvalStop> {
         let stage = self.stage;
-        let (mut state, _) = stage.evaluator.starts()?;
+        let (mut carried, _) = stage.evaluator.starts()?;
         let shape = BatchShape { run_length: CHUNK_POINTS_MAX, runs: 1, points: CHUNK_POINTS_MAX.into() };
         let window = u128::from(CHUNK_POINTS_MAX);
         let mut first = 0;
@@ -292,14 +292,14 @@ impl<'a> Search<'a, '_> {
                 let mut cursor = PointCursor::new(&runs);
                 for index in 0..runs.iter().map(|run| run.length).sum() {
                     let point = cursor.at(index);
-                    let trial = stage.evaluator.trial(point, &mut state, stage.rules.point_units)?;
+                    let trial = stage.evaluator.trial(point, &mut carried, stage.rules.point_units)?;
                     let extra_units =
                         if trial.value.is_err() { REFUSED_POINT_UNITS } else { EXACT_POINT_UNITS };
                     self.charge(trial.spent_units.saturating_add(extra_units));
                     self.checksum = self.checksum.wrapping_add(trial.spent_units.into());
                     if trial.value == Ok(PointValue::Boolean(false)) {
                         return Ok(Some(BlockEnd::Counterexample(point.to_vec())));
-                    } else if state.is_empty() {
+                    } else if carried.is_empty() {
                         return Ok(Some(left_out(Words::LookedOnToState)));
                     } else if self.is_spent() {
                         return Ok(Some(left_out(Words::LookedOnInPart)));

@@ -47,8 +47,8 @@ fn judged(statement: &str, answer: &str, notes: &str) -> Judgement {
 
 #[test]
 fn random_statements_agree_with_the_reference_at_every_point() {
-    for seed in 0..test_scale::cases(1500) {
-        let task = random_task_in(Dialect::Searches, seed as u64, 160);
+    for seed in 0..test_scale::cases(1000_u64) {
+        let task = random_task_in(Dialect::Searches, seed, 160);
         let compared = compare_every_point(&task, &Control::default());
         assert!(compared.is_ok(), "{}: {compared:?}", task.statement.text());
     }

@@ -10,7 +10,7 @@ use serde_json::json;
 use wire::thousands::counted;
 use worker::alone::spot_check::comparison::uncompared_points;
 
-use super::traits::{JobForecast, JobWarning, LocalChecks};
+use super::traits::{JobForecast, JobWarning, LocalChecks, Statements};
 
 /// The number of statements that a check describes.
 const STATEMENTS_SHOWN_MAX: usize = 10;
@@ -29,8 +29,12 @@ impl LocalChecks for Expressions {
         Some(JobForecast { text, json_key: "statements", json: json!(statements) })
     }
 
+    fn statements<'p>(&self, plan: &'p Plan) -> Option<Statements<'p>> {
+        Some(Box::new(plan.task_list::<ExpressionPlan>()?.statements()))
+    }
+
     fn computed_warnings(&self, plan: &Plan) -> Vec<JobWarning> {
-        let statements = plan.task_list::<ExpressionPlan>().into_iter().flat_map(ExpressionPlan::statements);
+        let statements = self.statements(plan).into_iter().flatten();
         let warning = |(number, statement): (u32, Cow<'_, str>)| {
             let message =
                 format!("expression {number} gets no second opinion {}", uncompared_points(&statement)?);

@@ -1,6 +1,7 @@
 //! Defines what a kind of job can add to `coordinator check` and `coordinator verify`. Every method is optional.
 
 use std::{
+    borrow::Cow,
     fmt,
     fs::File,
     io,
@@ -39,6 +40,11 @@ pub(crate) trait LocalChecks {
     /// Returns the warnings for which this machine must compute a little. Only `coordinator check` waits for them.
     fn computed_warnings(&self, _plan: &Plan) -> Vec<JobWarning> {
         Vec::new()
+    }
+
+    /// Returns the statements that the reference evaluator can answer, if the job's value has a line for each.
+    fn statements<'p>(&self, _plan: &'p Plan) -> Option<Statements<'p>> {
+        None
     }
 
     /// Returns whether a job can ask for only the beginning of its file. Only then is it asked for a
@@ -158,6 +164,9 @@ pub(crate) struct MemoryShortage {
     /// Whether earlier releases accept the job.
     pub(crate) is_within_earlier_limit: bool,
 }
+
+/// Each statement of a job, with the definitions that it uses.
+pub(crate) type Statements<'p> = Box<dyn Iterator<Item = Cow<'p, str>> + 'p>;
 
 /// The relative path and the bytes of each file.
 pub(crate) type PackedFiles<'p> = Box<dyn Iterator<Item = (String, Vec<u8>)> + 'p>;

@@ -19,6 +19,7 @@ use std::{
 
 use client::exit::CommandError;
 use job::{
+    JobSpec,
     plan::{Plan, ResultAssembler, VoteEnding},
     policy::Electorate,
 };
@@ -117,8 +118,8 @@ struct Rechecked {
 }
 
 impl Rechecked {
-    fn of(plan: &Plan, tasks: u64) -> Self {
-        let has_reference = plain::statements_of(plan).is_ok() && plan.answer_version().has_scans();
+    fn of(spec: &JobSpec, plan: &Plan, tasks: u64) -> Self {
+        let has_reference = plain::statements_of(spec, plan).is_ok() && plan.answer_version().has_scans();
         Self { tasks, has_reference, version_changes: None }
     }
 }
@@ -148,7 +149,7 @@ impl CertificateCheck {
             return Err(CommandError::Unchecked(NOT_REPEATABLE.to_owned()));
         }
         if options.recheck == Some(RecheckScope::Plain) {
-            plain::statements_of(&plan)?;
+            plain::statements_of(reader.spec(), &plan).map(drop)?;
         }
         let mut pieces = data::read(&options.data, reader.spec(), &plan)?;
         if options.recheck.is_some() {
@@ -223,12 +224,13 @@ impl CertificateCheck {
                 is_seed_given,
                 findings.tasks - findings.accepted - findings.superfluous,
             );
-            rechecked = report.is_complete().then(|| Rechecked::of(&plan, findings.accepted));
+            rechecked = report.is_complete().then(|| Rechecked::of(&spec, &plan, findings.accepted));
             sample = Some(report);
         } else if rechecks_all {
-            rechecked = Some(recheck(&plan, &Recheck::of(&plan, pieces)?, &tasks, options.is_quiet)?);
+            rechecked = Some(recheck(&spec, &plan, &Recheck::of(&plan, pieces)?, &tasks, options.is_quiet)?);
         }
-        let plain = value.map(|value| plain::compare(&plan, &value, options.is_quiet)).transpose()?;
+        let plain_report =
+            value.map(|value| plain::compare(&spec, &plan, &value, options.is_quiet)).transpose()?;
         let uncompared_value =
             sibling_value_file(&options.file).filter(|_| compared.is_none() && assessment.is_none());
         let file = options.file.clone();
@@ -245,7 +247,7 @@ impl CertificateCheck {
             output_files,
             rechecked,
             sample,
-            plain,
+            plain: plain_report,
             uncompared_value,
         })
     }
@@ -302,12 +304,13 @@ fn sibling_value_file(certificate: &Path) -> Option<PathBuf> {
 
 /// Recomputes every accepted task locally and compares the digests.
 fn recheck(
+    spec: &JobSpec,
     plan: &Plan,
     recomputer: &Recheck,
     tasks: &[(u64, Digest)],
     is_quiet: bool,
 ) -> Result<Rechecked, CommandError> {
-    let mut rechecked = Rechecked::of(plan, tasks.len() as u64);
+    let mut rechecked = Rechecked::of(spec, plan, tasks.len() as u64);
     let bar = progress_bar(tasks.len() as u64, "tasks", is_quiet);
     let abandon = |_: &CommandError| bar.abandon();
     for (index, accepted) in tasks {

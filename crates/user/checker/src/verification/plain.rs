@@ -8,7 +8,7 @@ use std::{
 };
 
 use client::exit::CommandError;
-use job::{expressions::ExpressionPlan, plan::Plan, strict_toml::quoted};
+use job::{JobSpec, plan::Plan, strict_toml::quoted};
 use serde_json::json;
 use wire::{status::format_estimate, thousands::counted};
 use worker::alone::spot_check::{
@@ -16,7 +16,10 @@ use worker::alone::spot_check::{
     comparison::{Judgement, PlainCheck, PlainTime, PrintedAnswer},
 };
 
-use crate::recheck::progress_bar;
+use crate::{
+    kinds::{self, Statements},
+    recheck::progress_bar,
+};
 
 /// What the reference has confirmed.
 pub(super) struct PlainReport {
@@ -67,8 +70,8 @@ impl Line<'_> {
 
 /// # Errors
 /// If the job is of another kind.
-pub(super) fn statements_of(plan: &Plan) -> Result<&ExpressionPlan, CommandError> {
-    plan.task_list().ok_or_else(|| {
+pub(super) fn statements_of<'p>(spec: &JobSpec, plan: &'p Plan) -> Result<Statements<'p>, CommandError> {
+    kinds::of(&spec.work).statements(plan).ok_or_else(|| {
         CommandError::Input(
             "--plain answers expressions, and this job has none; leave out --plain".to_owned(),
         )
@@ -79,10 +82,14 @@ pub(super) fn statements_of(plan: &Plan) -> Result<&ExpressionPlan, CommandError
 ///
 /// # Errors
 /// [`CommandError::Unproven`] if the reference has another answer, and [`CommandError::Unchecked`] if it has none.
-pub(super) fn compare(plan: &Plan, value: &[u8], is_quiet: bool) -> Result<PlainReport, CommandError> {
+pub(super) fn compare(
+    spec: &JobSpec,
+    plan: &Plan,
+    value: &[u8],
+    is_quiet: bool,
+) -> Result<PlainReport, CommandError> {
     let value = String::from_utf8_lossy(value);
-    let statements = statements_of(plan)?;
-    let all = (1..).zip(statements.statements()).zip(value.lines()).map(|((number, statement), line)| {
+    let all = (1..).zip(statements_of(spec, plan)?).zip(value.lines()).map(|((number, statement), line)| {
         let mut columns = line.split('\t');
         let [answer, written, notes] = [(); 3].map(|()| columns.next().unwrap_or_default());
         Line { number, statement, written, printed: PrintedAnswer { answer, notes } }
@@ -102,7 +109,7 @@ pub(super) fn compare(plan: &Plan, value: &[u8], is_quiet: bool) -> Result<Plain
         match line.check(plan).map_or_else(Judgement::Open, |check| check.judge(control)) {
             Judgement::Same => {}
             Judgement::Open(reason) => {
-                open.lock().unwrap_or_else(PoisonError::into_inner).push((index, reason))
+                open.lock().unwrap_or_else(PoisonError::into_inner).push((index, reason));
             }
             Judgement::Differs(answer) => {
                 return Err(CommandError::Unproven(format!(
@@ -130,7 +137,7 @@ pub(super) fn compare(plan: &Plan, value: &[u8], is_quiet: bool) -> Result<Plain
             lines[*index].name()
         )));
     }
-    Ok(PlainReport { confirmed, unanswered: statements.statement_count() - confirmed })
+    Ok(PlainReport { confirmed, unanswered: value.lines().count() as u64 - confirmed })
 }
 
 /// Says how long the reference may take.

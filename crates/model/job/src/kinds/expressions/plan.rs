@@ -83,11 +83,6 @@ impl ExpressionPlan {
         self.split.units.iter().flat_map(|unit| self.split.completed(unit)).map(|line| line.statement)
     }
 
-    #[must_use]
-    pub fn statement_count(&self) -> u64 {
-        self.split.expressions().into()
-    }
-
     fn locate(&self, index: u64) -> Option<TaskLocation<'_>> {
         let unit = self.split.unit_of_task(index)?;
         Some(match unit.kind {
@@ -178,7 +173,7 @@ impl TaskList for ExpressionPlan {
                 .take(STATEMENTS_SHOWN_MAX)
                 .map(|statement| shown(&statement))
                 .collect(),
-            statement_count: self.statement_count(),
+            statement_count: self.split.expressions().into(),
             decimals: None,
         }
     }

@@ -46,6 +46,7 @@ pub(super) struct RequestedScan {
 }
 
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "only a boxed `RequestedScan` holds one")]
 enum BlockJoin {
     Statement(ScanJoin),
     Reducer(KnownScanJoin),

@@ -189,11 +189,11 @@ impl ScanTask {
     #[must_use]
     pub fn checked_scan(&self) -> Option<&Scan> {
         let scan = self.scan()?;
-        let span = self.last.checked_sub(self.first)?;
+        let distance = self.last.checked_sub(self.first)?;
         let has_fitting_span = if self.looks_on {
             self.may_look_on() && !self.sums_terms()
         } else {
-            span < u128::from(TASK_SCAN_VALUES_MAX) && self.has_fitting_pass(scan)
+            distance < u128::from(TASK_SCAN_VALUES_MAX) && self.has_fitting_pass(scan)
         };
         let is_planned = self.answers.has_scans()
             && has_fitting_span
