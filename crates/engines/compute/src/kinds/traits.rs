@@ -60,6 +60,15 @@ pub(crate) trait ComputeKind {
         Ok(None)
     }
 
+    /// Looks near `place` for a difference that [`ComputeKind::compare_at`] repeats.
+    fn compare_around(
+        &self,
+        _place: &ComparedPlace,
+        _control: &Control,
+    ) -> Result<Option<Difference>, Cancelled> {
+        Ok(None)
+    }
+
     /// An upper bound on the memory for the computation, including outcome and witness, or 0 if negligible.
     fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
         0

@@ -85,6 +85,7 @@ impl<'s> ComparedEvaluator<'s> {
         self.subject.as_deref().filter(|subject| match subject.comparison.choice() {
             Choice::Random => allowance::is_call_drawn(),
             Choice::Every => true,
+            Choice::Many => subject.comparison.has_time(),
             Choice::At(_) => subject.repeated_point() == Some(point),
         })
     }

@@ -1,9 +1,6 @@
 //! Watches random points while a routine runs on the CPU, and compares what it has found for them.
 
-use std::{
-    sync::atomic::Ordering,
-    time::{Duration, Instant},
-};
+use std::sync::atomic::Ordering;
 
 use arithmetic::control::Cancelled;
 use job::expressions::ComparedRun;
@@ -25,8 +22,8 @@ const WATCHED_POINT_NS: u64 = 4_000;
 const WATCHED_POINTS_MAX: u64 = 128;
 /// The first point of a chunk is one in so many of the watched ones, and so is the last.
 const END_RARITY: u64 = 8;
-/// The longest time for all points of a chunk on which a card and the CPU differ.
-const THOROUGH_TIME_MAX: Duration = Duration::from_secs(2);
+/// Replaces [`WATCHED_POINTS_MAX`] for [`Choice::Many`].
+const MANY_POINTS: u32 = 1 << 17;
 
 impl Subject {
     /// Runs `code`, and compares some of the points that it settles.
@@ -38,12 +35,18 @@ impl Subject {
     ) -> Result<LaneResult, Cancelled> {
         let points: u32 = runs.iter().map(|run| run.length).sum();
         let mut budget = None;
-        let watched = match self.comparison.choice() {
+        let choice = self.comparison.choice();
+        let watched = match choice {
             Choice::Random => {
                 budget = self.comparison.chunk_budget().filter(|_| points > 0);
-                budget.map_or_else(Vec::new, |budget| draw(points, budget))
+                let count = |budget: ChunkBudget| {
+                    (1 + budget.spendable_ns / WATCHED_POINT_NS).min(WATCHED_POINTS_MAX)
+                };
+                draw(points, budget.map_or(0, count))
             }
-            Choice::Every => (0..points).collect(),
+            Choice::Many if !self.comparison.has_time() => Vec::new(),
+            Choice::Many if points > MANY_POINTS => draw(points, MANY_POINTS.into()),
+            Choice::Every | Choice::Many => (0..points).collect(),
             Choice::At(_) => {
                 self.repeated_point().and_then(|point| index_of(runs, point)).into_iter().collect()
             }
@@ -62,16 +65,14 @@ impl Subject {
         // A sieve has rejected these.
         let rejected: Vec<u32> = watched.iter().copied().filter(|index| !has_lane(index)).collect();
         seen.extend(rejected.into_iter().map(|index| SeenPoint { index, ..SeenPoint::default() }));
-        if self.comparison.is_repeated() {
+        if matches!(choice, Choice::At(_)) {
             seen.retain(|point| point.index == watched[0]);
         }
-        let began = Instant::now();
         while !seen.is_empty() {
             let point = seen.swap_remove(random_index(seen.len()));
             let units = budget.map_or(POINT_UNITS_MAX, |budget| budget.point_units);
             allowance::paying(1, || self.compare_seen(runs, inputs, point, units))?;
-            let is_over =
-                self.comparison.is_thorough.load(Ordering::Relaxed) && began.elapsed() > THOROUGH_TIME_MAX;
+            let is_over = *choice == Choice::Many && !self.comparison.has_time();
             if is_over || budget.is_some_and(|budget| allowance::balance_ns() <= budget.kept_ns) {
                 break;
             }
@@ -79,8 +80,8 @@ impl Subject {
         Ok(result)
     }
 
-    /// Compares all points that `scan` evaluates.
-    pub(crate) fn compare_all_of<T>(&self, scan: impl FnOnce() -> T) -> T {
+    /// Compares as many of the points that `scan` evaluates as a short time allows.
+    pub(crate) fn compare_many_of<T>(&self, scan: impl FnOnce() -> T) -> T {
         self.comparison.is_thorough.store(true, Ordering::Relaxed);
         let result = scan();
         self.comparison.is_thorough.store(false, Ordering::Relaxed);
@@ -123,14 +124,13 @@ impl Subject {
 }
 
 /// Draws ascending indices of points to watch.
-fn draw(points: u32, budget: ChunkBudget) -> Vec<u32> {
-    let count = (1 + budget.spendable_ns / WATCHED_POINT_NS).min(WATCHED_POINTS_MAX).min(points.into());
+fn draw(points: u32, count: u64) -> Vec<u32> {
     let index = |_| match random_below(END_RARITY) {
         0 => 0,
         1 => points - 1,
         _ => random_index(points),
     };
-    let mut watched: Vec<u32> = (0..count).map(index).collect();
+    let mut watched: Vec<u32> = (0..count.min(points.into())).map(index).collect();
     watched.sort_unstable();
     watched.dedup();
     watched

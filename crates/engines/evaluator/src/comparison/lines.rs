@@ -22,7 +22,8 @@ const QUICK_LINE_PRICE: i64 = 8;
 /// The precisions with which a statement is tried. The first covers the 100 digits that a value prints by default.
 const PLAIN_PRECISIONS_BITS: [u32; 2] = [448, 8192];
 /// A statement that takes less work than this is answered without an estimate.
-const TRIAL_UNITS: u64 = 50_000_000;
+const TRIAL_UNITS: u32 = 50_000_000;
+const TRIAL_SECONDS_MIN: f64 = 0.01;
 const ESTIMATE_UNITS: u64 = 1_000_000_000;
 
 /// An answer as a job's value has it.
@@ -97,10 +98,10 @@ impl<'a> PlainCheck<'a> {
     pub fn time(&self, control: &Control) -> PlainTime {
         let began = Instant::now();
         let [bits, _] = PLAIN_PRECISIONS_BITS;
-        if !matches!(self.answer(TRIAL_UNITS, bits, control), Err(Stop::TooCostly)) {
+        if !matches!(self.answer(TRIAL_UNITS.into(), bits, control), Err(Stop::TooCostly)) {
             return PlainTime::About(began.elapsed());
         }
-        let began = Instant::now();
+        let trial_seconds = began.elapsed().as_secs_f64();
         let is_cancelled = || control.check().is_err();
         let mut evaluation = Evaluation::new(Limits {
             work_units: ESTIMATE_UNITS,
@@ -108,8 +109,10 @@ impl<'a> PlainCheck<'a> {
             is_cancelled: &is_cancelled,
         });
         let Ok(units) = evaluation.estimate_units(&self.tree) else { return PlainTime::Unknown };
-        let spent_units = f64::from(u32::try_from(evaluation.spent_units()).unwrap_or(u32::MAX).max(1));
-        let seconds = began.elapsed().as_secs_f64() * units / spent_units;
+        // A trial may end at once, before one long step. A unit then counts as a nanosecond.
+        let unit_seconds =
+            if trial_seconds > TRIAL_SECONDS_MIN { trial_seconds / f64::from(TRIAL_UNITS) } else { 1e-9 };
+        let seconds = units * unit_seconds;
         Duration::try_from_secs_f64(seconds).map_or(PlainTime::Unknown, PlainTime::About)
     }
 

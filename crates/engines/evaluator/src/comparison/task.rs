@@ -1,8 +1,11 @@
 //! Holds what all comparisons of one task share, and keeps the first difference.
 
-use std::sync::{
-    Arc, OnceLock,
-    atomic::{AtomicBool, AtomicU32, Ordering},
+use std::{
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, AtomicU32, Ordering},
+    },
+    time::{Duration, Instant},
 };
 
 use arithmetic::control::{Cancelled, Control};
@@ -18,19 +21,25 @@ use super::{
 /// thread is in debt.
 const OBLIGATORY_CHUNK_RATIO: u32 = 16;
 
+const MANY_POINTS_TIME: Duration = Duration::from_secs(2);
+
 /// Which points are compared.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Choice {
     Random,
     Every,
+    /// As many as [`MANY_POINTS_TIME`] allows.
+    Many,
     At(ComparedPlace),
 }
 
 #[derive(Debug)]
 pub(crate) struct Comparison {
     choice: Choice,
-    /// Whether every point is compared for a while.
+    /// Whether [`Choice::Many`] replaces `choice` for a while.
     pub(super) is_thorough: AtomicBool,
+    /// When that choice was first used.
+    thorough_since: OnceLock<Instant>,
     pub(super) scan: Arc<WrittenScan>,
     /// Whether the checksum leaves out the points that a gate rejects.
     pub(super) uses_gate: bool,
@@ -55,6 +64,7 @@ impl Comparison {
         Some(Arc::new(Self {
             choice,
             is_thorough: AtomicBool::new(false),
+            thorough_since: OnceLock::new(),
             scan: WrittenScan::of(task)?,
             uses_gate: task.answers.has_searches(),
             control: control.clone(),
@@ -63,8 +73,14 @@ impl Comparison {
         }))
     }
 
+    /// Returns whether the pass repeats an earlier one, and must not depend on the clock.
     pub(crate) fn is_repeated(&self) -> bool {
-        matches!(self.choice, Choice::At(_))
+        matches!(self.choice, Choice::At(_) | Choice::Many)
+    }
+
+    /// Returns whether [`Choice::Many`] has time left.
+    pub(super) fn has_time(&self) -> bool {
+        self.thorough_since.get_or_init(Instant::now).elapsed() < MANY_POINTS_TIME
     }
 
     pub(crate) fn difference(&self) -> Option<Difference> {
@@ -73,7 +89,7 @@ impl Comparison {
 
     #[inline]
     pub(super) fn choice(&self) -> &Choice {
-        if self.is_thorough.load(Ordering::Relaxed) { &Choice::Every } else { &self.choice }
+        if self.is_thorough.load(Ordering::Relaxed) { &Choice::Many } else { &self.choice }
     }
 
     /// Returns `None` if nothing of the next chunk is compared. A chunk gets a quarter of the allowance, so that the short

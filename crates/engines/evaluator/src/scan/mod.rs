@@ -102,7 +102,29 @@ pub fn compare_at(
     place: &ComparedPlace,
     control: &Control,
 ) -> Result<Option<Difference>, Cancelled> {
-    let pass = FastPass::new(task, Some(Choice::At(place.clone())), control);
+    compare_repeated(task, place, Choice::At(place.clone()), control)
+}
+
+/// Like [`compare_at`], but compares many points of the repeated pass. A fault may depend on the state that earlier chunks
+/// have left, and then strikes elsewhere in that pass. Every worker can repeat the difference that this finds.
+///
+/// # Errors
+/// Returns [`Cancelled`] if the task is cancelled.
+pub fn compare_around(
+    task: &ScanTask,
+    place: &ComparedPlace,
+    control: &Control,
+) -> Result<Option<Difference>, Cancelled> {
+    compare_repeated(task, place, Choice::Many, control)
+}
+
+fn compare_repeated(
+    task: &ScanTask,
+    place: &ComparedPlace,
+    choice: Choice,
+    control: &Control,
+) -> Result<Option<Difference>, Cancelled> {
+    let pass = FastPass::new(task, Some(choice), control);
     let repeated =
         match (place.run, place.point.split_last(), TaskScanner::new(&pass, task.first..=task.last, true)) {
             (Some(run), Some((_, outer)), Ok(TaskScanner::Pointwise { scanner, .. })) => {

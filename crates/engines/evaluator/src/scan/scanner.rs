@@ -401,7 +401,7 @@ impl<'s> BlockScanner<'s> {
         let reports = self.accelerate(split.as_ref().map_or(runs, |split| &split.runs), tuning, accelerator);
         if let Some(run) = accelerator.contradicted_run() {
             // The fault may be the CPU's.
-            subject.compare_all_of(|| scan_rows(self.chunk_scanner(tuning, 0), tuning.rows_of(&run)))?;
+            subject.compare_many_of(|| scan_rows(self.chunk_scanner(tuning, 0), tuning.rows_of(&run)))?;
         }
         let reports = reports?;
         let Some((stretch, split)) = stretch.zip(split) else { return Ok(reports) };
@@ -409,7 +409,7 @@ impl<'s> BlockScanner<'s> {
             let rows = tuning.rows_of(&split.runs[split.stretch]);
             if let Some(difference) = subject.compare_totals(&stretch, &rows, totals) {
                 // A difference that the CPU has too is the one to report.
-                subject.compare_all_of(|| scan_rows(self.chunk_scanner(tuning, 0), rows))?;
+                subject.compare_many_of(|| scan_rows(self.chunk_scanner(tuning, 0), rows))?;
                 return Err(subject.stop_for(difference).into());
             }
         }

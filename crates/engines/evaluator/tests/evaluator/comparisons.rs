@@ -6,8 +6,8 @@ use evaluator::{
     expression::{AnswerRules, answer},
     routine::{PointRun, Routine},
     scan::{
-        Accelerator, BatchShape, CpuOnly, PointRunReport, ScanError, ScanProgress, compare_at,
-        compare_every_point, scan_task,
+        Accelerator, BatchShape, CpuOnly, PointRunReport, ScanError, ScanProgress, compare_around,
+        compare_at, compare_every_point, scan_task,
     },
 };
 use expression::{Dialect, Function};
@@ -111,6 +111,8 @@ fn a_slip_in_running_sums_is_found_and_every_worker_repeats_it_alike() {
         let found = difference(&task, &CpuOnly, &slipping());
         let repeated = compare_at(&task, &found.place, &slipping()).unwrap().expect("it is systematic");
         assert_eq!(repeated.place, found.place);
+        let nearby = compare_around(&task, &found.place, &slipping()).unwrap().expect("it is everywhere");
+        assert!(compare_at(&task, &nearby.place, &slipping()).unwrap().is_some(), "{nearby:?}");
         assert_eq!(compare_at(&task, &found.place, &slipping()), Ok(Some(repeated)));
         assert_eq!(compare_at(&task, &found.place, &Control::default()), Ok(None), "{statement}");
     }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use arithmetic::control::{Cancelled, Control};
-use evaluator::scan::{Accelerator, CpuOnly, ScanError, ScanProgress, compare_at, scan_task};
+use evaluator::scan::{Accelerator, CpuOnly, ScanError, ScanProgress, compare_around, compare_at, scan_task};
 use expression::{Goal, Scan};
 use job::{
     expressions::{BlockEnd, ComparedPlace, Difference, ScanTask, ScannedBlocks, ShapeFault},
@@ -101,6 +101,14 @@ impl ComputeKind for ScanTask {
 
     fn compare_at(&self, place: &ComparedPlace, control: &Control) -> Result<Option<Difference>, Cancelled> {
         compare_at(self, place, control)
+    }
+
+    fn compare_around(
+        &self,
+        place: &ComparedPlace,
+        control: &Control,
+    ) -> Result<Option<Difference>, Cancelled> {
+        compare_around(self, place, control)
     }
 
     fn is_auditable(&self, _formula: Formula) -> bool {
