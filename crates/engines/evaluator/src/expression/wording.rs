@@ -41,8 +41,11 @@ fn replacement(words: Words, arguments: &[Message]) -> Option<Words> {
     Some(match (words, arguments) {
         (W::EstimatedWork, _) => W::TryEstimatedWork,
         (W::NotDefined, [Message::Words(reason, _)]) if leaves_the_reals(*reason) => W::NotComputedAsReal,
-        (W::NotDefined, [Message::Words(W::OutsideCircle | W::EllipticDomain, _)]) => W::NotComputed,
-        // Only these two reasons prove that a body has no value. A pole may belong to our formula for a function.
+        // A pole may belong to our formula for a function, as that of `gamma` does in `bessel_j`.
+        (W::NotDefined, [Message::Words(W::OutsideCircle | W::EllipticDomain | W::AtPole, _)]) => {
+            W::NotComputed
+        }
+        // Only these two reasons prove that a body has no value.
         (W::UndefinedNear, [.., Message::Words(W::DivisionByZero | W::LowerHalfPlane, _)]) => return None,
         (W::UndefinedNear, _) => W::NotComputedNear,
         (W::NotDefinedOfNegative, [Message::Words(W::CallOf, _)]) => W::NegativeFibonacci,
