@@ -11,10 +11,8 @@ use std::{
 
 /// The time that passes for each unit of time that a thread may spend.
 const TIME_PER_ALLOWANCE: i64 = 80;
-/// A new thread has this much, so that a short statement gets more than a few points.
-const START_NS: i64 = 400_000;
-/// An idle thread saves no more than this, so that it does not delay a short statement.
-const SAVED_NS_MAX: i64 = 2_000_000;
+/// A new or idle thread has this much. It buys a short statement about a thousand points, and delays it little.
+const SAVED_NS_MAX: i64 = 4_000_000;
 /// A thread in debt skips fewer than this many calls before it reads the clock again.
 const SKIPPED_CALLS_BOUND: u64 = 128;
 /// The same for a thread with an allowance.
@@ -26,7 +24,7 @@ pub(super) const POINT_UNITS_MAX: u64 = 20_000_000;
 pub(super) const INDEBTED_POINT_UNITS_MAX: u64 = 200_000;
 
 thread_local! {
-    static BALANCE_NS: Cell<i64> = const { Cell::new(START_NS) };
+    static BALANCE_NS: Cell<i64> = const { Cell::new(SAVED_NS_MAX) };
     static EARNED_AT: Cell<Option<Instant>> = const { Cell::new(None) };
     static SKIPPED_CALLS: Cell<u64> = const { Cell::new(0) };
     /// The system's random source seeds it.

@@ -149,6 +149,7 @@ impl<'s> ComparedEvaluator<'s> {
             subject
                 .contrast(evaluation, &fast)
                 .or_else(|| subject.contrast_sums(evaluation, &at, earlier.as_ref()))
+                .or_else(|| is_end.then(|| subject.contrast_counterexample(point))?)
         })?;
         Ok(result)
     }

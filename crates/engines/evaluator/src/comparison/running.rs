@@ -4,6 +4,8 @@
 //! 2. The rest of the point is compared as any other, with the sums that the fast pass has.
 //! 3. The rewrite that has taken the sums out is the same for every value of their variable. So the reference evaluates
 //!    both the user's text and the rewritten scan at a value where the sums are short.
+//!
+//! A wrong sum may end the scan before the sample has many points. So a counterexample is also evaluated as it is written.
 
 use expression::{RunningSum, RunningSums};
 use job::expressions::point_names;
@@ -19,6 +21,10 @@ use super::{
 const SHORT_TERMS_MAX: i128 = 64;
 /// A longer step is not compared.
 const STEP_TERMS_MAX: i128 = 1 << 12;
+/// A counterexample whose sums have more terms is not evaluated as it is written.
+const COUNTEREXAMPLE_TERMS_MAX: i128 = 1 << 17;
+/// The work for that evaluation. It takes about a quarter of a second.
+const COUNTEREXAMPLE_UNITS_MAX: u64 = 250_000_000;
 /// The rewrite is compared at one in 2^this of the other points.
 const REWRITE_RARITY_MIN: u32 = 2;
 /// Each doubling of the number of terms halves its frequency, up to this rarity.
@@ -62,6 +68,23 @@ impl Subject {
             }
         }
         self.contrast_rewrite(evaluation, running, &at.point)
+    }
+
+    /// Evaluates the user's text at a counterexample, and so adds up its sums anew.
+    pub(super) fn contrast_counterexample(&self, point: &[i128]) -> Option<Contrast> {
+        let running = self.running_sums()?;
+        if point.get(running.variable)?.saturating_sub(running.start()) > COUNTEREXAMPLE_TERMS_MAX {
+            return None;
+        }
+        let written = &self.comparison.scan.written;
+        let evaluated = self.comparison.evaluate(COUNTEREXAMPLE_UNITS_MAX, |mut evaluation| {
+            written.evaluate(&mut evaluation, self.constants(), point, &[])
+        });
+        let plain = evaluated.ok()?.contribution;
+        let fast = Contribution::End;
+        plain
+            .differs_from(&fast)
+            .then(|| Contrast::new(fast.describe(written.role), plain.describe(written.role)))
     }
 
     /// Adds the terms that a sum gains while its variable goes from the start of `values` to their end.

@@ -119,6 +119,16 @@ fn a_slip_in_running_sums_is_found_and_every_worker_repeats_it_alike() {
 }
 
 #[test]
+fn a_counterexample_that_a_wrong_running_sum_causes_is_found_even_at_the_first_point() {
+    for first in 5000..5020 {
+        let statement = format!("for n in {first}..=10^6: sum(k in 1..=n: k % 2) == (n + 1) // 2");
+        let task = requested_task(&statement, 2000);
+        let found = difference(&task, &CpuOnly, &slipping());
+        assert!(compare_at(&task, &found.place, &slipping()).unwrap().is_some(), "{found:?}");
+    }
+}
+
+#[test]
 fn an_invented_place_shows_no_difference() {
     let places =
         [(vec![5], 5, 1), (vec![-3], -3, 10), (vec![i128::MAX], i128::MAX, u32::MAX), (vec![1, 2], 0, 0)];
