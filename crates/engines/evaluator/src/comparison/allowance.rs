@@ -26,6 +26,8 @@ pub(super) const INDEBTED_POINT_UNITS_MAX: u64 = 200_000;
 thread_local! {
     static BALANCE_NS: Cell<i64> = const { Cell::new(SAVED_NS_MAX) };
     static EARNED_AT: Cell<Option<Instant>> = const { Cell::new(None) };
+    /// The balance of the allowance that is not in use, and when it was earned.
+    static OTHER_ALLOWANCE: Cell<(i64, Option<Instant>)> = const { Cell::new((SAVED_NS_MAX, None)) };
     static SKIPPED_CALLS: Cell<u64> = const { Cell::new(0) };
     /// The system's random source seeds it.
     static RANDOM_STATE: Cell<u64> = Cell::new(RandomState::new().hash_one(0));
@@ -46,6 +48,20 @@ pub(super) fn paying<T>(times: i64, comparison: impl FnOnce() -> T) -> T {
     let cost_ns = nanoseconds(began.elapsed()).saturating_mul(times);
     // A suspended machine would leave a debt of hours.
     BALANCE_NS.set(BALANCE_NS.get() - cost_ns.min(2 * POINT_UNITS_MAX.cast_signed()));
+    result
+}
+
+/// Runs `scan` with a second allowance. The terms of running sums have it, since the costly points that read those sums
+/// would leave them nothing.
+pub(super) fn with_second_allowance<T>(scan: impl FnOnce() -> T) -> T {
+    let swap = || {
+        let (balance_ns, earned_at) = OTHER_ALLOWANCE.replace((BALANCE_NS.get(), EARNED_AT.get()));
+        BALANCE_NS.set(balance_ns);
+        EARNED_AT.set(earned_at);
+    };
+    swap();
+    let result = scan();
+    swap();
     result
 }
 

@@ -33,6 +33,16 @@ impl Subject {
         runs: &[PointRun],
         request: LaneRequest<'_>,
     ) -> Result<LaneResult, Cancelled> {
+        let run = || self.run_and_compare(code, runs, request);
+        if self.has_terms() { allowance::with_second_allowance(run) } else { run() }
+    }
+
+    fn run_and_compare(
+        &self,
+        code: &LaneCode,
+        runs: &[PointRun],
+        request: LaneRequest<'_>,
+    ) -> Result<LaneResult, Cancelled> {
         let points: u32 = runs.iter().map(|run| run.length).sum();
         let mut budget = None;
         let choice = self.comparison.choice();

@@ -177,6 +177,11 @@ impl Subject {
         }
     }
 
+    /// Returns whether the points are the terms of a running sum.
+    pub(super) fn has_terms(&self) -> bool {
+        self.part >= FIRST_TERMS_PART
+    }
+
     /// A part has only placeholders for the running sums.
     pub(super) fn running_sums(&self) -> Option<&RunningSums> {
         self.scan.running.as_ref().filter(|_| self.part == WHOLE_PART)
@@ -267,7 +272,7 @@ impl Subject {
         let Some(Contrast { fast, reference, point: shown }) = contrast else { return Ok(()) };
         let named = match point {
             [] => "the start".to_owned(),
-            _ if self.part >= FIRST_TERMS_PART => {
+            _ if self.has_terms() => {
                 format!("{} in a running sum", point_names::named(&self.scan, point))
             }
             _ => point_names::named(&self.scan, point),
