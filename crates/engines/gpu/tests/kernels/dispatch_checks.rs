@@ -71,6 +71,16 @@ fn assert_mismatch(change: fn(&mut [u32]), call: KernelCall, kernel: &str, words
     }
 }
 
+/// Checks that `call` is left to the cores with a message that has `words`. The known answers must survive `change`.
+fn assert_left_to_the_cores(change: fn(&mut [u32]), call: KernelCall, words: &str) {
+    for (_, engine) in drilled(DeviceDrill::WrongOutput(change)) {
+        let error = call(&engine).expect_err(words);
+        assert!(matches!(error, GpuError::Differs { place: None, .. }), "{error}");
+        assert!(error.to_string().contains(words), "{error}");
+        assert!(engine.in_service());
+    }
+}
+
 #[test]
 fn the_output_of_an_earlier_dispatch_is_not_taken_for_that_of_a_skipped_one() {
     for call in [digits, true_range, expressions, series, product] {
@@ -104,7 +114,14 @@ fn a_false_counterexample_is_refuted_by_the_cpu() {
 #[test]
 fn a_sample_finds_a_counterexample_that_the_kernel_passed() {
     let false_range = |engine: &GpuEngine| run(engine, &range("n % 7 != 0", 1, 1000));
-    assert_mismatch(set_in_each_report::<0, { u32::MAX }>, false_range, "scan", "the CPU ends the scan");
+    // No known answer has its counterexample at the offset 6.
+    let in_this_kernel = |words: &mut [u32]| {
+        if words[0] == 2 * 6 {
+            set_in_each_report::<0, { u32::MAX }>(words);
+        }
+    };
+    assert_left_to_the_cores(in_this_kernel, false_range, "the CPU ends the scan");
+    assert_mismatch(set_in_each_report::<0, { u32::MAX }>, false_range, "scan", "cannot be trusted");
 }
 
 #[test]
@@ -113,7 +130,7 @@ fn a_false_rare_hit_is_refuted_by_the_cpu() {
     let find = |engine: &GpuEngine| {
         run(engine, &Task::Scan(whole_task("find n in 1..=16000: n % 77 == 78 - n % 2")))
     };
-    assert_mismatch(|words| words[2] = 1, find, "scan", "hits: 1");
+    assert_left_to_the_cores(|words| words[2] = 1, find, "hits: 1");
 }
 
 #[test]
