@@ -52,12 +52,12 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Charges for a step that takes linear time on a number of so many bits.
+    /// Charges for a step that takes linear time on a number of the given length in bits.
     pub(crate) fn step(&mut self, bits: u64) -> Result<()> {
         self.charge(STEP_UNITS + bits / 64)
     }
 
-    /// Charges for `count` multiplications of numbers of so many bits.
+    /// Charges for `count` multiplications of numbers of the given length in bits.
     pub(crate) fn products(&mut self, count: u64, bits: u64) -> Result<()> {
         if bits > NUMBER_BITS_MAX {
             return Err(Stop::TooLarge);

@@ -9,7 +9,7 @@ use super::{
     written::{Loop, PRECISION_BITS},
 };
 
-/// The range is tried at its start, and after each of so many parts.
+/// The number of parts of a range. The forecast tries its start, and the end of each part.
 const RANGE_PARTS: u128 = 8;
 /// So many consecutive points are tried at each place, since a filter may reject most.
 const TRIED_POINTS: u128 = 64;

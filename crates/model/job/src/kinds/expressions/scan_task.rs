@@ -284,7 +284,7 @@ impl ScanTask {
         self.shared_units(scan.constant_points())
     }
 
-    /// Returns the budget for one of so many points. Their number is `None` unless they form a box.
+    /// Returns the budget for one point. The number of points is `None` unless they form a box.
     fn shared_units(&self, points: Option<u128>) -> u64 {
         let points = points.and_then(|points| u64::try_from(points).ok());
         let share = points.map_or(0, |points| WORK_UNITS_MAX / points);
