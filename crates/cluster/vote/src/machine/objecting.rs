@@ -2,7 +2,7 @@
 //!
 //! While an objection is open, its task gets no verdict and no dissenter, and its job has no result. A refuted objection
 //! is counted as the worker's ballot, and so becomes a dissent. A confirmed one voids the job, and no open ballot is
-//! recorded. So does an objection that can no longer be settled.
+//! recorded. So does an objection for which no worker is left to compare.
 //!
 //! An objection is recorded at once, because it may concern a task that no later leader would lease again.
 

@@ -17,10 +17,11 @@ use crate::{
     routine::PointRun,
 };
 
-/// One point is watched for so much time that can be spent. It shows up to three points.
-const WATCHED_POINT_NS: u64 = 4_000;
-const WATCHED_POINTS_MAX: u64 = 128;
-/// The first point of a chunk is one in so many of the watched ones, and so is the last.
+/// The part of a chunk's budget for each watched point. The routine shows up to two points for each.
+const WATCHED_POINT_NS: u64 = 2_000;
+/// A short sum is a single chunk, so this limit decides how rare a fault in its terms can be and still be found.
+const WATCHED_POINTS_MAX: u64 = 512;
+/// One in this many draws gives the first point of the chunk, and another gives the last.
 const END_RARITY: u64 = 8;
 /// Replaces [`WATCHED_POINTS_MAX`] for [`Choice::Many`].
 const MANY_POINTS: u32 = 1 << 17;

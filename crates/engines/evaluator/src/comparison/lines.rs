@@ -16,8 +16,8 @@ use super::{
     written::PRECISION_BITS,
 };
 
-/// A thread pays so many times for an expression that took the fast path for integers. Workers answer millions of them
-/// a second on several threads, most of which wait most of the time.
+/// The cost of a comparison is multiplied by this if the expression took the fast path for integers. Workers answer millions
+/// of those a second, on threads that mostly wait and earn an allowance meanwhile.
 const QUICK_LINE_PRICE: i64 = 8;
 /// The precisions with which a statement is tried. The first covers the 100 digits that a value prints by default.
 const PLAIN_PRECISIONS_BITS: [u32; 2] = [448, 8192];

@@ -7,7 +7,7 @@
 //!
 //! | module | compares |
 //! |---|---|
-//! | `lanes` | the points of a routine: any, those that pass a sieve, the hits, and the two ends of a chunk |
+//! | `lanes` | the points of a compiled routine, including the rejected ones, the hits, and both ends of a chunk |
 //! | `exact` | the points of exact arithmetic, every counterexample, the guards, and the bounds of inner variables |
 //! | `stretch` | consecutive points of a card |
 //! | `running` | running sums, and their rewrite |

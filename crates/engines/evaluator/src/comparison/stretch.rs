@@ -13,10 +13,10 @@ use super::{
 };
 use crate::routine::{PointRun, PointTotals};
 
-/// A stretch has one point for so much time that can be spent, since it is compared whole or not at all.
+/// The part of a batch's budget for each point of its stretch. A stretch is compared whole or not at all.
 const STRETCH_POINT_NS: u64 = 2_000;
 const STRETCH_POINTS_MAX: u64 = 256;
-/// A stretch begins a run in one of so many draws, and ends it in another.
+/// One in this many draws puts the stretch at the start of its run, and another puts it at the end.
 const END_RARITY: u64 = 4;
 
 /// Consecutive points of one run of a batch.

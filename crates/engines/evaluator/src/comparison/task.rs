@@ -53,7 +53,7 @@ pub(crate) struct Comparison {
 pub(super) struct ChunkBudget {
     /// Points are compared while the thread's balance is above this.
     pub(super) kept_ns: i64,
-    /// About so much time can be spent.
+    /// The time that this leaves for the chunk.
     pub(super) spendable_ns: u64,
     pub(super) point_units: u64,
 }

@@ -1,8 +1,9 @@
 //! Looks for a counterexample to a `for` beyond the point at which it is refused, for a counted amount of work.
 //!
-//! The search takes the points in *pieces*, and passes over those that are refused. Routines count no work, so a piece is
-//! charged by a sample of its points, which exact arithmetic evaluates first. The pieces, the samples and the end of the
-//! search thus follow from the task alone. Running sums are plain sums here, so that their terms are counted too.
+//! The search divides the points into *pieces*, and skips every point that is refused. Compiled routines do not count their
+//! work. So exact arithmetic first evaluates a fixed sample of each piece, and the piece's work is estimated from that.
+//! No clock is involved, and all workers stop at the same point. Running sums are added up anew at each point, so that the
+//! work for their terms is counted too.
 //!
 //! Where all points are refused for long, the search leaps ahead. So it also finds a counterexample behind a long stretch
 //! of undefined values, and ends soon after a typo that leaves no value defined.
@@ -39,10 +40,10 @@ const PIECE_UNITS_MAX: u64 = 1 << 27;
 const FIRST_PIECE_POINTS: u64 = 16;
 const PIECE_POINTS_MAX: u64 = 1 << 22;
 const PIECE_RUNS_MAX: usize = 1 << 14;
-/// A sample has one in so many points of its piece, up to a limit.
+/// One in this many points of a piece is sampled, up to a limit.
 const SAMPLED_SHARE: u64 = 8;
 const SAMPLE_POINTS_MAX: u64 = 64;
-/// A piece has about so many chunks for the threads, each of at most so many points.
+/// The number of chunks into which a piece is divided for the threads, unless they would be too long.
 const PIECE_CHUNKS: u64 = 16;
 const CHUNK_POINTS_MAX: u32 = 1 << 16;
 /// The cost of exact arithmetic at a point, besides its counted work.
@@ -50,10 +51,11 @@ const EXACT_POINT_UNITS: u64 = 500;
 /// That of a refused point, and of the bounds of a row.
 const REFUSED_POINT_UNITS: u64 = 1 << 14;
 const ROW_UNITS: u64 = 1 << 10;
-/// A routine takes a point in so many times less than its counted work.
+/// The counted work of a point is divided by this if a routine evaluates it.
 const ROUTINE_SPEEDUP: u64 = 8;
-/// The search leaps over one in so many of its positions, once refused points in a row have cost this much.
+/// A leap skips the number of positions divided by this.
 const LEAP_SHARE: u128 = 256;
+/// The search leaps once consecutive refused points have cost this much.
 const LEAP_UNITS: u64 = 1 << 26;
 /// It takes no shorter leap, since its work then covers all refused points.
 const LEAP_POSITIONS_MIN: u128 = 1 << 14;

@@ -98,7 +98,7 @@ fn sharing(expected: &ExpectedScan, unit: &SplitUnit) -> String {
         (true, 1, _) => return "shared, but so short that it is one task".to_owned(),
         (true, tasks, _) => return format!("shared in {} tasks", with_commas(tasks.into())),
         (false, _, Passes::Independent) => "shared in tasks that the workers plan",
-        (false, _, Passes::RunningSums) => "shared in two passes, the first for its running sums",
+        (false, _, Passes::RunningSums) => "shared, usually in two passes, the first for its running sums",
         (false, _, Passes::InOrder) if expected.scan.header.recurrence.is_some() => {
             "run one task after another, since each step of a `with` needs the last"
         }
