@@ -10,9 +10,9 @@ use std::{
 };
 
 /// The time that passes for each unit of time that a thread may spend.
-const TIME_PER_ALLOWANCE: i64 = 80;
+const TIME_PER_ALLOWANCE: i64 = 100;
 /// A new or idle thread has this much. It buys a short statement about a thousand points, and delays it little.
-const SAVED_NS_MAX: i64 = 4_000_000;
+const SAVED_NS_MAX: i64 = 2_000_000;
 /// A thread in debt skips fewer than this many calls before it reads the clock again.
 const SKIPPED_CALLS_BOUND: u64 = 128;
 /// The same for a thread with an allowance.

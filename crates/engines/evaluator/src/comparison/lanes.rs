@@ -53,7 +53,8 @@ impl Subject {
                 let count = |budget: ChunkBudget| {
                     (1 + budget.spendable_ns / WATCHED_POINT_NS).min(WATCHED_POINTS_MAX)
                 };
-                draw(points, budget.map_or(0, count))
+                let count_max = points.div_ceil(self.comparison.draw_spacing);
+                draw(points, budget.map_or(0, count).min(count_max.into()))
             }
             Choice::Many if !self.comparison.has_time() => Vec::new(),
             Choice::Many if points > MANY_POINTS => draw(points, MANY_POINTS.into()),

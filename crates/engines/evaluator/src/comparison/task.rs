@@ -21,6 +21,12 @@ use super::{
 /// thread is in debt.
 const OBLIGATORY_CHUNK_RATIO: u32 = 16;
 
+/// A task of at most this many positions may have all its points drawn.
+const DENSE_POSITIONS_MAX: u32 = 1 << 10;
+/// A longer task has fewer drawn from each chunk, down to one in this many. Its first chunks are short, and would otherwise
+/// take the whole allowance.
+const DRAW_SPACING_MAX: u32 = 16;
+
 const MANY_POINTS_TIME: Duration = Duration::from_secs(2);
 
 /// Which points are compared.
@@ -43,6 +49,8 @@ pub(crate) struct Comparison {
     pub(super) scan: Arc<WrittenScan>,
     /// Whether the checksum leaves out the points that a gate rejects.
     pub(super) uses_gate: bool,
+    /// At most one in this many points of a chunk is drawn.
+    pub(super) draw_spacing: u32,
     pub(super) control: Control,
     chunks: AtomicU32,
     difference: OnceLock<Difference>,
@@ -61,12 +69,14 @@ pub(super) struct ChunkBudget {
 impl Comparison {
     /// Returns `None` if no plan has such a task.
     pub(crate) fn new(task: &ScanTask, choice: Choice, control: &Control) -> Option<Arc<Self>> {
+        let positions = u32::try_from(task.last.saturating_sub(task.first)).unwrap_or(u32::MAX);
         Some(Arc::new(Self {
             choice,
             is_thorough: AtomicBool::new(false),
             thorough_since: OnceLock::new(),
             scan: WrittenScan::of(task)?,
             uses_gate: task.answers.has_searches(),
+            draw_spacing: positions.div_ceil(DENSE_POSITIONS_MAX).clamp(1, DRAW_SPACING_MAX),
             control: control.clone(),
             chunks: AtomicU32::new(0),
             difference: OnceLock::new(),
@@ -92,13 +102,12 @@ impl Comparison {
         if self.is_thorough.load(Ordering::Relaxed) { &Choice::Many } else { &self.choice }
     }
 
-    /// Returns `None` if nothing of the next chunk is compared. A chunk gets a quarter of the allowance, so that the short
-    /// ones at the start of a task do not take it all.
+    /// Returns `None` if nothing of the next chunk is compared. A chunk gets half of the allowance.
     pub(super) fn chunk_budget(&self) -> Option<ChunkBudget> {
         let number = self.chunks.fetch_add(1, Ordering::Relaxed).wrapping_add(1).max(1);
         let is_obligatory = number == OBLIGATORY_CHUNK_RATIO.pow(number.ilog(OBLIGATORY_CHUNK_RATIO));
         let balance_ns = allowance::balance_ns();
-        let spendable_ns = (balance_ns / 4).max(0);
+        let spendable_ns = (balance_ns / 2).max(0);
         (balance_ns > 0 || is_obligatory).then_some(ChunkBudget {
             kept_ns: balance_ns - spendable_ns,
             spendable_ns: spendable_ns.cast_unsigned(),

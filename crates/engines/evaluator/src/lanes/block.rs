@@ -291,7 +291,7 @@ impl<'a> PointBlock<'a, '_> {
         let set_aside = self.points(code.frame.active, Some(code.settled));
         self.result.set_aside.extend(set_aside);
         if self.has_watched_lane() || (self.awaits_accepted && accepted > 0) {
-            self.show_watched();
+            self.show_watched(accepted > 0 && code.goal != Goal::Holds);
         }
 
         Ok(())
@@ -301,29 +301,49 @@ impl<'a> PointBlock<'a, '_> {
         self.request.watched.first().is_some_and(|index| *index <= self.point(self.lanes - 1))
     }
 
+    /// Returns the lane of the next watched point, or that of the first point after it.
+    fn watched_lane(&self) -> Option<usize> {
+        let index = *self.request.watched.first().filter(|_| self.has_watched_lane())?;
+        let mut lanes = 0..self.lanes - 1;
+        while !lanes.is_empty() {
+            let middle = lanes.start.midpoint(lanes.end);
+            if self.point(middle) < index {
+                lanes.start = middle + 1;
+            } else {
+                lanes.end = middle;
+            }
+        }
+        Some(lanes.start)
+    }
+
+    /// `has_accepted` says whether some lane is a hit or has a term.
     #[cold]
-    fn show_watched(&mut self) {
+    fn show_watched(&mut self, has_accepted: bool) {
         let BlockCode { settled, accepted, goal, checksum, .. } = *self.code;
         let memory = self.runner.memory;
-        for lane in 0..self.lanes {
+        let is_accepted = |lane: usize| has_accepted && memory.contains(accepted, lane);
+        let mut first_unseen = 0;
+        loop {
+            let watched = self.watched_lane();
+            let awaited = if self.awaits_accepted && has_accepted {
+                (first_unseen..watched.unwrap_or(self.lanes)).find(|lane| is_accepted(*lane))
+            } else {
+                None
+            };
+            let Some(lane) = awaited.or(watched) else { return };
+            first_unseen = lane + 1;
             let index = self.point(lane);
             let passed = self.request.watched.iter().take_while(|watched| **watched <= index).count();
             self.request.watched = &self.request.watched[passed..];
-            let is_accepted = goal != Goal::Holds && memory.contains(accepted, lane);
-            let is_shown = passed > 0 || (self.awaits_accepted && is_accepted);
-            self.awaits_accepted =
-                (self.awaits_accepted || passed > 0) && !is_accepted && goal != Goal::Holds;
-            if is_shown && memory.contains(settled, lane) {
+            self.awaits_accepted = !is_accepted(lane) && goal != Goal::Holds;
+            if memory.contains(settled, lane) {
                 let has_hits = matches!(goal, Goal::Find | Goal::Count);
                 self.result.seen.push(SeenPoint {
                     index,
                     checksum: memory.column(checksum).get(lane).cast_unsigned().into(),
-                    is_hit: is_accepted && has_hits,
-                    term: (is_accepted && !has_hits).then(|| self.term(lane).to_integer()),
+                    is_hit: is_accepted(lane) && has_hits,
+                    term: (is_accepted(lane) && !has_hits).then(|| self.term(lane).to_integer()),
                 });
-            }
-            if !self.awaits_accepted && !self.has_watched_lane() {
-                break;
             }
         }
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, iter::once};
 
 use arithmetic::control::{Cancelled, Control};
 use evaluator::{
-    lanes::{InstructionSet, LaneCode, LaneResult},
+    lanes::{InstructionSet, LaneCode, LaneRequest, LaneResult, SeenPoint},
     routine::{
         ChecksumKind, FoldedChecksum, Instruction, IntegerBounds, Operand, Operation, PointRun, Register,
         RegisterWidth, Routine,
@@ -785,6 +785,26 @@ fn ordinary_statements_defer_no_point_and_agree_with_exact_arithmetic() {
             PointRun { outer: outer.iter().map(|side| *side.end()).collect(), first: *last.start(), length };
         let result = check(&scan::routines(&task, positions)[0], &[run]);
         assert_eq!(result.set_aside, [0; 0], "{statement}");
+    }
+}
+
+#[test]
+fn a_routine_shows_each_watched_point_and_the_first_hit_from_there_on() {
+    const POINTS: u32 = 9000;
+    let watched = [0, 1, 63, 64, 700, 1023, 1024, 4095, 4096, 4097, 7000, POINTS - 1];
+    for modulus in [1, 7, 2500, 10_000] {
+        let task = whole_task(&format!("find n in 1..={POINTS}: n % {modulus} == 0"));
+        let routine = &scan::routines(&task, task.first..=task.last)[0];
+        let alone = |index: u32| {
+            let totals = expected(routine, &[run_of(i128::from(index) + 1, 1)]).totals;
+            SeenPoint { index, checksum: totals.checksum, is_hit: totals.hits == 1, term: None }
+        };
+        let next_hit = |index: &u32| (*index..POINTS).find(|index| (index + 1) % modulus == 0);
+        let shown: BTreeSet<u32> = watched.iter().filter_map(next_hit).chain(watched).collect();
+
+        let request = LaneRequest { watched: &watched, ..LaneRequest::default() };
+        let result = LaneCode::new(routine).run_with(&[run_of(1, POINTS)], request, &Control::default());
+        assert_eq!(result.unwrap().seen, shown.into_iter().map(alone).collect::<Vec<_>>(), "{modulus}");
     }
 }
 
