@@ -104,7 +104,7 @@ class Job:
         self.has_outcomes = (
             spec["kind"] not in ("digits", "series") or "claim" in spec[spec["kind"]]
         )
-        own_policy = policy_of(spec.get("policy", {}))
+        own_policy = policy_of(spec.get("policy", {}), has_equals="equals" in spec.get("digits", {}))
         demand(self.policy in (own_policy, as_run_today(own_policy)), "the policy is not that of the text")
         is_one_ballot = (self.policy[2], self.policy[5]) == (1, "sample")
         demand(self.kind != "screening" or is_one_ballot, "the job is a screening with more than one ballot for a report")

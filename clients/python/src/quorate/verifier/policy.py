@@ -9,8 +9,8 @@ from .encoding import demand
 _UNITS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "day": 86_400_000}
 
 
-def policy_of(table: dict[str, Any]) -> list[Any]:
-    """Fill in what was left out."""
+def policy_of(table: dict[str, Any], *, has_equals: bool = False) -> list[Any]:
+    """Fill in what was left out. A job of digits with `equals` compares its two formulas."""
     if table.get("adaptive", False):
         return _adaptive_policy_of(table)
     match table:
@@ -28,12 +28,15 @@ def policy_of(table: dict[str, Any]) -> list[Any]:
     quorum = table.get("quorum", max(tolerate + 1, majority))
     replicas = table.get("replicas", max(2 * tolerate + 1, quorum))
     auditing = [table.get("mode", "replicated"), table.get("audit", 0)]
+    distinct = table.get("distinct", [])
+    if has_equals and quorum > 1 and auditing[0] == "replicated" and "formula" not in distinct:
+        distinct = [*distinct, "formula"]
     return [
         tolerate,
         quorum,
         replicas,
         table.get("max_replicas", max(replicas, quorum + tolerate, 9)),
-        table.get("distinct", []),
+        distinct,
         table.get("electorate", "sample"),
         table.get("sealed", False),
         _lease_of(table),

@@ -115,6 +115,11 @@ pub(crate) trait WorkKind {
     /// The methods of the tasks, as far as the job file determines them.
     fn methods(&self) -> TaskMethods;
 
+    /// Whether the job file gives a second formula, which the vote must then compare with the first.
+    fn states_identity(&self) -> bool {
+        false
+    }
+
     fn value_form(&self) -> ValueForm;
 
     /// Writes the keys of this kind's table, so that [`Table::read`] returns the same work.

@@ -134,6 +134,15 @@ impl Policy {
         }
     }
 
+    /// Requires the winning ballots to have different formulas, unless one computation may decide a task.
+    pub fn compare_formulas(&mut self) {
+        let computes_twice =
+            self.quorum > 1 && self.auditing.mode == Mode::Replicated && self.retired.adaptive.is_none();
+        if computes_twice && !self.distinct.contains(&Axis::Formula) {
+            self.distinct.push(Axis::Formula);
+        }
+    }
+
     /// Returns `None` if the policy requires no audits.
     #[must_use]
     pub fn audit_rule(&self) -> Option<AuditRule> {

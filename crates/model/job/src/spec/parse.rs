@@ -107,7 +107,10 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut JobFault
         TomlField::Absent => None,
         TomlField::Valid(section) => Some(section.value),
     };
-    let policy = policy::read(section.as_ref(), methods, is_recorded, faults)?;
+    let mut policy = policy::read(section.as_ref(), methods, is_recorded, faults)?;
+    if work.as_ref().is_some_and(|work| work.kind().states_identity()) {
+        policy.compare_formulas();
+    }
     if let Some(fault) = (assumed.policy_fault)(&policy) {
         let position = section.as_ref().map_or(top.offset_of(assumed.name()), Section::offset);
         faults.push(position, fault);

@@ -1,11 +1,12 @@
 //! Tests which formulas a closed form has, and what they are said to share.
 
 use job::{
+    JobSpec,
     closed_form::{ClosedForm, ClosedFormError},
     digits::{Constant, Digits},
     task::Task,
 };
-use wire::formula::Formula;
+use wire::{domain::Axis, formula::Formula};
 
 fn parsed(text: &str) -> ClosedForm {
     ClosedForm::parse(text).unwrap()
@@ -17,7 +18,7 @@ fn caveat(constant: &ClosedForm) -> String {
 
 #[test]
 fn the_formulas_of_elementary_functions_share_nothing() {
-    for text in ["exp(pi)", "log(2, 18)", "ln(11) + 1", "sin(1)", "gamma(1/5)", "2^(1/3)", "1/7"] {
+    for text in ["exp(pi)", "log(2, 18)", "ln(11) + 1", "sin(1)", "gamma(1/5)", "2^(1/3)"] {
         assert_eq!(parsed(text).formulas(), [Formula::FirstForm, Formula::SecondForm], "{text}");
         assert_eq!(caveat(&parsed(text)), "", "{text}");
     }
@@ -30,6 +31,7 @@ fn a_shared_part_is_named() {
         (parsed("1 / agm(1, sqrt(2))"), "share the arithmetic-geometric mean for `agm(1, sqrt(2))`"),
         (parsed("pi * zeta(1/2)"), "share the evaluator of expressions for `zeta(1/2)`"),
         (parsed("pi + sum(k in 0..: 1 / k!^2)"), "share a series for `sum(k in …)`"),
+        (parsed("1/7"), "differ only in its conversion to decimals"),
         (shifted_series, "share a series for `e`"),
     ] {
         assert!(caveat(&constant).contains(expected), "{}", caveat(&constant));
@@ -55,7 +57,25 @@ fn a_vote_on_one_formula_takes_a_proven_one() {
 }
 
 #[test]
-fn a_bare_log_and_a_statement_are_no_constants() {
+fn an_ambiguous_text_and_a_statement_are_no_constants() {
+    assert!(matches!(ClosedForm::parse("sum(k in 0..: 1 / k!!)"), Err(ClosedFormError::Ambiguous(_))));
     assert_eq!(ClosedForm::parse("1 + log(2)"), Err(ClosedFormError::BareLog));
     assert!(matches!(ClosedForm::parse("pi > 3"), Err(ClosedFormError::Statement(_))));
+}
+
+#[test]
+fn a_job_with_equals_compares_both_formulas_unless_one_computation_decides() {
+    let distinct = |wanted: &str, policy: &str| {
+        let identity = "constant = 'e'\nequals = 'sum(k in 0..: (k + 1) / k!) / 2'";
+        let text = format!("name = 'c'\nkind = 'digits'\n[digits]\n{identity}\n{wanted}\n{policy}");
+        let spec = JobSpec::parse(&text).unwrap();
+        assert_eq!(JobSpec::parse(&spec.to_toml()).unwrap().policy, spec.policy);
+        spec.policy.distinct
+    };
+    for wanted in ["decimals = 9", "claim = 'e.txt'"] {
+        assert_eq!(distinct(wanted, ""), [Axis::Formula]);
+        assert_eq!(distinct(wanted, "[policy]\ndistinct = ['operator']"), [Axis::Operator, Axis::Formula]);
+        assert_eq!(distinct(wanted, "[policy]\ntolerate = 0"), []);
+    }
+    assert_eq!(distinct("decimals = 9", "[policy]\nmode = 'audited'"), []);
 }

@@ -188,9 +188,12 @@ fn python_tells_named_constants_from_closed_forms() {
 #[test]
 #[ignore = "ci: needs Python"]
 fn both_verifiers_require_both_sides_of_an_identity() {
-    for (constant, equals) in [("pi", "4 * atan(1)"), ("sum(k in 0..: 1/k!)", "1 / sum(k in 0..: (-1)^k/k!)")]
-    {
-        let text = digits_of(constant, "distinct = [\"formula\"]");
+    for (constant, equals, policy) in [
+        ("pi", "4 * atan(1)", ""),
+        ("pi", "4 * atan(1)", "distinct = []"),
+        ("sum(k in 0..: 1/k!)", "1 / sum(k in 0..: (-1)^k/k!)", "distinct = [\"formula\"]"),
+    ] {
+        let text = digits_of(constant, policy);
         let text = text.replace("decimals", &format!("equals = \"{equals}\"\ndecimals"));
         let formulas = JobScenario::begin(&text, None).plan.task(0).expect("a task").formulas();
         let certificates = by_every_formula(&text, formulas);

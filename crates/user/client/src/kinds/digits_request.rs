@@ -14,7 +14,6 @@ use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::Value;
 use user_files::job_file::CheckedJob;
 use wire::{
-    domain::Axis,
     limits::{DECIMALS_MAX, NAME_BYTES_MAX},
     thousands::with_commas,
 };
@@ -70,7 +69,7 @@ impl DigitsRequest {
         };
         let plan = Plan::new(&spec, None).map_err(invalid)?;
         if plan.task(0).is_some_and(|task| task.formulas().len() > 1) {
-            spec.policy.distinct.push(Axis::Formula);
+            spec.policy.compare_formulas();
         }
         // The coordinator plans from the text.
         let text = spec.to_toml();
@@ -81,11 +80,6 @@ impl DigitsRequest {
 
     fn work(&self) -> Result<Work, CommandError> {
         let decimals = self.decimals;
-        for text in [&self.constant].into_iter().chain(&self.equals) {
-            if let Some(ambiguity) = typed::find_ambiguity(text) {
-                return Err(CommandError::Input(ambiguity.message));
-            }
-        }
         if let (Ok(constant), None) = (self.constant.parse::<Constant>(), &self.equals) {
             return Ok(Digits { constant, decimals }.into());
         }

@@ -285,6 +285,10 @@ impl WorkKind for Claim {
         TaskMethods { formulas: self.constant.formulas().len(), engines: 2, audited: 0 }
     }
 
+    fn states_identity(&self) -> bool {
+        self.constant.equals().is_some()
+    }
+
     fn value_form(&self) -> ValueForm {
         ValueForm::Assessment
     }

@@ -2,7 +2,7 @@
 
 use std::{fmt, sync::Arc};
 
-use expression::{Expression, Function, PostfixStep, Statement};
+use expression::{Expression, Function, PostfixStep, Statement, typed};
 use serde::{Deserialize, Serialize};
 use wire::formula::Formula;
 
@@ -54,6 +54,8 @@ pub enum ClosedFormError {
         "`log` without a base is ambiguous in a constant; write `ln(x)` for the natural logarithm, or `log(x, 10)`"
     )]
     BareLog,
+    #[error("{0}")]
+    Ambiguous(String),
 }
 
 impl TableFault for ClosedFormError {}
@@ -67,6 +69,9 @@ struct ParsedForm<'t> {
 
 impl<'t> ParsedForm<'t> {
     fn new(text: &'t str) -> Result<Self, ClosedFormError> {
+        if let Some(ambiguity) = typed::find_ambiguity(text) {
+            return Err(ClosedFormError::Ambiguous(ambiguity.message));
+        }
         let statement = expression::parse(text).map_err(|error| syntax_error(text, &error))?;
         let expressions = statement.expressions();
         let steps = || expressions.iter().flat_map(|expression| expression.steps());
@@ -153,8 +158,11 @@ impl ClosedForm {
         let graphs: Vec<&Graph> = used.filter_map(|formula| Some(&self.lowered(*formula)?.graph)).collect();
         if graphs.len() < 2 && self.equals().is_some() {
             let sentence =
-                "Only one of `constant` and `equals` was computed; `distinct = [\"formula\"]` compares them.";
+                "Only one of `constant` and `equals` was computed; the default policy compares them.";
             return Some(sentence.to_owned());
+        }
+        if graphs.len() == 2 && self.equals().is_none() && graphs[0].is_rational() {
+            return Some("The formulas of a fraction differ only in its conversion to decimals.".to_owned());
         }
         graph::caveat(&graphs)
     }

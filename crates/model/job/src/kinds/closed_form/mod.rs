@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use wire::{
     domain::Engine,
     formula::Formula,
-    limits::{DECIMALS_MAX, INTEGER_DIGITS_MAX},
+    limits::{DECIMALS_MAX, EVALUATED_DECIMALS_MAX, INTEGER_DIGITS_MAX},
     thousands::with_commas,
 };
 
@@ -78,6 +78,10 @@ impl WorkKind for ClosedFormDigits {
         TaskMethods::of(self.formulas(), self.engines(), self.audits())
     }
 
+    fn states_identity(&self) -> bool {
+        self.constant.equals().is_some()
+    }
+
     fn value_form(&self) -> ValueForm {
         ValueForm::Outcome
     }
@@ -121,7 +125,17 @@ impl TaskKind for ClosedFormDigits {
     }
 
     fn samples(&self, formula: Formula) -> Vec<TaskSample> {
-        decimals::samples(self.decimals, formula, |decimals| Self { decimals, ..self.clone() }.into())
+        let mut samples =
+            decimals::samples(self.decimals, formula, |decimals| Self { decimals, ..self.clone() }.into());
+        let may_be_slow = self.decimals <= EVALUATED_DECIMALS_MAX
+            && self.constant.lowered(formula).is_some_and(|form| !form.graph.expressions.is_empty());
+        if may_be_slow {
+            // The time of the evaluator grows about as the square of that of binary splitting.
+            for sample in &mut samples {
+                sample.time_factor = sample.time_factor.powi(2);
+            }
+        }
+        samples
     }
 
     fn outcome_bytes_max(&self) -> u64 {
