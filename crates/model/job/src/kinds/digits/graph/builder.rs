@@ -34,7 +34,26 @@ enum NodeKey {
     Other(Operation, Vec<NodeIndex>),
 }
 
+/// How much a builder holds.
+#[derive(Clone, Copy)]
+pub(crate) struct GraphSize {
+    pub(crate) nodes: usize,
+    expressions: usize,
+}
+
 impl GraphBuilder {
+    pub(crate) fn size(&self) -> GraphSize {
+        GraphSize { nodes: self.nodes.len(), expressions: self.expressions.len() }
+    }
+
+    /// Removes all that was added since the builder had this size.
+    pub(crate) fn truncate(&mut self, size: GraphSize) {
+        self.nodes.truncate(size.nodes);
+        self.may_be_exact.truncate(size.nodes);
+        self.indices.retain(|_, index| *index < size.nodes);
+        self.expressions.truncate(size.expressions);
+    }
+
     pub(crate) fn node(&mut self, operation: Operation, operands: &[NodeIndex]) -> Option<NodeIndex> {
         let key = match &operation {
             Operation::Fraction(value) => NodeKey::Fraction(value.numer().clone(), value.denom().clone()),

@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
-use expression::{BinaryOperator, Expression, Header, Limit, LimitKind, PostfixStep, Reducer};
+use expression::{
+    BinaryOperator, Expression, Header, Limit, LimitKind, PostfixStep, Reducer, split_last_operand,
+};
 use num_rational::BigRational;
 use num_traits::{ToPrimitive as _, Zero as _};
 
@@ -24,6 +26,28 @@ const IRREGULAR_TERMS_MAX: i64 = 8;
 const FIRST_TERMS_MAX: u64 = 1 << 19;
 /// The steps that a proof of convergence counts as.
 const CONVERGENCE_STEPS: usize = 100;
+/// A term is split only at a sum within at most so many products, quotients and signs.
+const FACTOR_DEPTH_MAX: usize = 16;
+
+/// Splits a term into two whose sum it is, by the distributive law.
+fn addends(term: &[PostfixStep], depth_max: usize) -> Option<[Vec<PostfixStep>; 2]> {
+    let (last, operands) = term.split_last()?;
+    let (left, right) = split_last_operand(operands);
+    let split = |before: &[PostfixStep], factor: &[PostfixStep]| {
+        let after = &term[before.len() + factor.len()..];
+        Some(addends(factor, depth_max.checked_sub(1)?)?.map(|addend| [before, &addend, after].concat()))
+    };
+    match last {
+        PostfixStep::Binary(BinaryOperator::Add) => Some([left.to_vec(), right.to_vec()]),
+        PostfixStep::Binary(BinaryOperator::Subtract) => {
+            Some([left.to_vec(), [right, &[PostfixStep::Negate]].concat()])
+        }
+        PostfixStep::Binary(BinaryOperator::Multiply) => split(left, right).or_else(|| split(&[], left)),
+        PostfixStep::Binary(BinaryOperator::Divide) => split(&[], left),
+        PostfixStep::Negate => split(&[], right),
+        _ => None,
+    }
+}
 
 impl Lowering {
     pub(super) fn finite(
@@ -39,7 +63,14 @@ impl Lowering {
         if end - first > WRITTEN_TERMS_MAX {
             return None;
         }
-        self.written_out(reducer, first..end, body, scope)
+        let size = self.graph.size();
+        let total = self.written_out(reducer, first..end, body, scope);
+        if total.is_none() {
+            // The evaluator takes the whole sum instead, and the rest of the expression needs room.
+            self.graph.truncate(size);
+            self.e = self.e.filter(|node| *node < size.nodes);
+        }
+        total
     }
 
     pub(super) fn infinite_sum(&mut self, limit: &Limit, scope: &Scope<'_>) -> Option<NodeIndex> {
@@ -47,6 +78,21 @@ impl Lowering {
             return None;
         };
         let first = self.index(first, scope)?;
+        // Terms that have no rational ratio may be the sum of some that have one.
+        let mut pending = vec![body.clone()];
+        let mut total = self.graph.integer(0)?;
+        while let Some(term) = pending.pop() {
+            self.budget.charge(term.steps().len())?;
+            match self.series(first, &term, scope) {
+                Some(series) => total = self.graph.binary(BinaryOperator::Add, total, series)?,
+                None => pending.extend(addends(term.steps(), FACTOR_DEPTH_MAX)?.map(Expression::of_term)),
+            }
+        }
+        Some(total)
+    }
+
+    /// Sums terms with a rational ratio, from the index `first` on.
+    fn series(&mut self, first: i64, body: &Expression, scope: &Scope<'_>) -> Option<NodeIndex> {
         let outer = scope.slots.iter().map(|slot| self.graph.as_fraction(slot.node).cloned());
         let outer: Vec<_> = outer.map(|value| Some(TermSequence::constant(value))).collect();
         let (start, series) = (first..=first + IRREGULAR_TERMS_MAX).find_map(|start| {
@@ -86,7 +132,7 @@ impl Lowering {
         })
     }
 
-    /// Returns the sum of all terms, divided by the first. A sum that ends is left to the evaluator, which is exact.
+    /// Returns the sum of all terms, divided by the first. A sum that ends is left to the evaluator.
     fn relative_sum(&mut self, terms: &TermSequence) -> Option<NodeIndex> {
         let [mut a, b] = terms.weight.split();
         if a.at_zero().is_zero() || !terms.ratio.has_no_zero_from(1) {
