@@ -88,6 +88,10 @@ fn a_constant_without_digits_is_refused_before_a_cluster_starts() {
         (&["submit", "c.toml"], "ln("),
         (&["digits", "1 + ln(3 - pi)", "1e6"], "ln("),
         (&["digits", "pi", "1e6", "--equals", "355/113"], "differ"),
+        (
+            &["digits", "pi + integral(x in 0..1: exp(-x^2))", "10000"],
+            "`integral(x in …)` has no fast formula",
+        ),
         (&["digits", "pi", "1.000"], "whole number"),
         (&["digits", "pi", "0"], "whole number"),
     ] {
@@ -102,6 +106,11 @@ fn sides_that_part_late_give_no_digits() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let output = alone(folder.path(), &["digits", "pi", "5000", "--equals", "pi + 10^-4000"]);
     assert!(!output.status.success() && output.stdout.is_empty(), "{output:?}");
+
+    let job = "name = 'c'\nkind = 'digits'\n[digits]\nconstant = 'pi'\nequals = 'pi + 10^-20000'\ndecimals = 21_000\n";
+    fs::write(folder.path().join("c.toml"), job).expect("writable");
+    let output = alone(folder.path(), &["submit", "c.toml"]);
+    assert_eq!(output.status.code(), Some(3), "{output:?}");
 }
 
 #[test]

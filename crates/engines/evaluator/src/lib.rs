@@ -14,4 +14,7 @@ pub mod scan;
 mod sieve;
 pub mod words;
 
-pub use self::expression::real_value::{RealValue, ValueRefusal, enclose};
+pub use self::expression::{
+    real_value::{RealValue, ValueRefusal, enclose},
+    work_forecast::{is_quick, reachable_bits},
+};

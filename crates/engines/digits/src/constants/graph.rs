@@ -166,10 +166,14 @@ impl GraphEvaluation<'_> {
 
     /// Asks the evaluator of expressions for one of the graph's expressions.
     pub(super) fn part(&self, index: usize, balls: Balls<'_, '_>) -> BallResult<RealValue> {
-        let bits = u32::try_from(balls.bits).unwrap_or(u32::MAX);
+        let bits = evaluator_bits(balls.bits);
         let value = evaluator::enclose(&self.graph.expressions[index], bits, balls.control())?;
         value.map_err(|refusal| BallError::Refused(refusal.to_string()))
     }
+}
+
+pub(super) fn evaluator_bits(bits: u64) -> u32 {
+    u32::try_from(bits).unwrap_or(u32::MAX)
 }
 
 pub(super) fn ball_of(value: &RealValue, balls: Balls<'_, '_>) -> BallResult {

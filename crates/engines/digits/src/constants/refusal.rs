@@ -23,6 +23,12 @@ pub enum Refusal {
     )]
     TooLong { part: Arc<str>, needed: u64, limit: u64 },
     #[error(
+        "`{part}` has no fast formula, and cannot be computed to the {} digits that this constant needs; these include the \
+         digits that cancel or stand before the point",
+        with_commas(*needed)
+    )]
+    TooPrecise { part: Arc<str>, needed: u64 },
+    #[error(
         "the digits of `{part}` cannot be proven: it cannot be told from a short decimal fraction, so they may end in \
          zeros or in nines; if it is one, write that fraction"
     )]

@@ -176,6 +176,50 @@ fn a_refusal_names_its_part() {
 }
 
 #[test]
+#[ignore = "ci: takes some seconds"]
+fn a_slow_part_that_would_run_out_of_work_is_refused_with_the_decimals_that_it_reaches() {
+    let text = "pi + integral(x in 0..1: exp(-x^2))";
+    let said = refusal(text, 10_000);
+    let advice = said.strip_prefix("`integral(x in …)` has no fast formula, so it is computed to at most ");
+    let possible = advice.expect(&said).split(' ').next().unwrap().replace(',', "").parse().unwrap();
+    assert!(possible > 1_000, "{said}");
+    assert_eq!(check(&ClosedForm::parse(text).unwrap(), possible), Ok(()));
+    for text in ["zeta(1/2)", "bessel_j(0, 1)"] {
+        assert_eq!(check(&ClosedForm::parse(text).unwrap(), 10_000), Ok(()), "{text}");
+    }
+    assert!(refusal("gamma(10000.5)", 10).contains("stand before the point"));
+}
+
+#[test]
+fn a_slow_part_may_have_long_runs_of_zeros_or_nines() {
+    let liouville: String =
+        (1..=200).map(|place| if [1, 2, 6, 24, 120].contains(&place) { '1' } else { '0' }).collect();
+    assert_digits("sum(k in 1..: 10^(-k!))", &format!("0.{liouville}"));
+    assert_digits("erf(30)", "0.9999");
+    assert_digits("1 - erf(30)", &truncated(&float(30).erfc(), 450));
+}
+
+#[test]
+fn a_sum_of_several_series_or_of_many_exact_parts_has_no_limit() {
+    let weight = "243/(12*k + 1)^2 - 405/(12*k + 2)^2 - 81/(12*k + 4)^2 - 27/(12*k + 5)^2 - 72/(12*k + 6)^2 \
+        - 9/(12*k + 7)^2 - 9/(12*k + 8)^2 - 5/(12*k + 10)^2 + 1/(12*k + 11)^2";
+    for (text, expected) in [
+        ("sum(k in 0..: (-1)^k / (2*k + 1) * (4 / 5^(2*k + 1) - 1 / 239^(2*k + 1)))", pi() / 4),
+        ("sum(k in 0..: -(2^k - (3^k + 1)) / k!)", float(3).exp() + float(1).exp() - float(2).exp()),
+        (&format!("2/27 * sum(k in 0..: ({weight}) / 729^k)"), pi().square()),
+        ("sum(k in 1..=100: prime(k)) * e", float(1).exp() * 24_133),
+    ] {
+        assert_digits(text, &truncated(&expected, 100));
+        assert_eq!(check(&ClosedForm::parse(text).unwrap(), 1_000_000), Ok(()), "{text}");
+    }
+    for text in
+        ["sum(k in 1..: 1 / (2^k + 3^k))", "sum(k in 1..: (1/2^k + 1/3^k)^2)", "sum(k in 1..: 1/2^k + 1/k^2)"]
+    {
+        assert!(ClosedForm::parse(text).is_ok_and(|constant| check(&constant, 1_000_000).is_err()), "{text}");
+    }
+}
+
+#[test]
 fn the_second_formula_computes_what_the_constant_is_said_to_equal() {
     let pi_equals = |text| ClosedForm::parse("pi").unwrap().with_equals(text).unwrap();
     assert_eq!(check(&pi_equals("4 * atan(1)"), 1_000), Ok(()));

@@ -116,6 +116,7 @@ mod variables;
 mod wide;
 mod wording;
 mod work;
+pub(crate) mod work_forecast;
 
 use arithmetic::control::{Cancelled, Control};
 use expression::{Expression, Scan, ScanSource, Statement, parse_in};

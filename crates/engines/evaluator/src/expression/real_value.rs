@@ -3,7 +3,7 @@
 use analysis::{Interval, IntervalSign};
 use arithmetic::control::{Cancelled, Control};
 use expression::Expression;
-use job::expressions::{Message, Refusal, RefusalKind, Words};
+use job::expressions::{Refusal, RefusalKind};
 use rug::{Float, Rational, float::Round};
 use wire::limits::WORK_UNITS_MAX;
 
@@ -28,6 +28,10 @@ const BITS_MAX: u32 = 1 << 20;
 const GUARD_BITS: u32 = 64;
 /// Each bit adds this to the budget of an ordinary expression.
 const UNITS_PER_BIT: u64 = 12_000_000;
+/// Beyond this precision, a user has been promised the value by a forecast of its work, which may be too low.
+const FORECAST_BITS_MIN: u32 = 256;
+/// So the work may then be this many times the budget.
+const FORECAST_MARGIN: u64 = 4;
 /// Narrowing an enclosure may use one in this many parts of the remaining budget.
 const NARROWING_SHARES: u64 = 2;
 
@@ -45,9 +49,11 @@ pub enum RealValue {
 /// The reason that an expression has no [`RealValue`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ValueRefusal {
-    /// The value is undefined or too large, or it takes too much work.
+    /// The value is undefined or too large.
     #[error("{}", .0.message)]
     Refused(Refusal),
+    #[error("it takes too much work; ask for fewer decimals, or make its numbers smaller")]
+    TooMuchWork,
     #[error("the value is complex; take `re(…)`, `im(…)` or `abs(…)` of it")]
     Complex,
     #[error(
@@ -68,18 +74,48 @@ pub fn enclose(
     bits: u32,
     control: &Control,
 ) -> Result<Result<RealValue, ValueRefusal>, Cancelled> {
+    let margin = if bits > FORECAST_BITS_MIN { FORECAST_MARGIN } else { 1 };
+    Ok(enclose_within(expression, bits, margin * budget_units(bits), control)?.value)
+}
+
+/// Returns the work that an enclosure may be expected to take.
+pub(super) fn budget_units(bits: u32) -> u64 {
+    WORK_UNITS_MAX + UNITS_PER_BIT * u64::from(bits.min(BITS_MAX))
+}
+
+/// The result of an evaluation, and its cost.
+pub(super) struct CountedValue {
+    pub(super) value: Result<RealValue, ValueRefusal>,
+    pub(super) units: u64,
+}
+
+/// Like [`enclose`], with a budget of `units`.
+pub(super) fn enclose_within(
+    expression: &Expression,
+    bits: u32,
+    units: u64,
+    control: &Control,
+) -> Result<CountedValue, Cancelled> {
     let aim = PrecisionAim { bits: bits.clamp(PRECISION_BITS_FIRST, BITS_MAX) };
-    match aim.real_value(expression, control).map_err(|stop| worded(aim.rules().answers, stop)) {
-        Ok(value) => Ok(value),
-        Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
-        Err(EvalStop::Refused(mut refusal)) => {
-            // The usual advice names the key `work`, which a constant lacks.
-            if refusal.kind == RefusalKind::Work {
-                refusal.message = Words::TooMuchWork.of([Message::shown(aim.budget_units())]);
-            }
-            Ok(Err(ValueRefusal::Refused(*refusal)))
+    let mut builder = CodeBuilder::new(aim.rules().answers, &[]);
+    let start = builder.add(expression, 0);
+    let code = builder.finish();
+    let mut work = WorkBudget::new(units, control);
+    work.allows_long_values = true;
+    let arithmetic = Arithmetic::with_limits(aim.rules(), work, aim.limits());
+    let mut evaluator = Evaluator::new(&code, arithmetic, Variables::new(&[], &[]), Evidence::Ignored);
+    let value = if expression.is_value() { evaluator.value(start) } else { Err(malformed()) };
+    let work = evaluator.work();
+    let value = value.and_then(|value| aim.real_value(work, value.into_term().into_parts()));
+    let value = match value.map_err(|stop| worded(aim.rules().answers, stop)) {
+        Ok(value) => value,
+        Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+        Err(EvalStop::Refused(refusal)) if refusal.kind == RefusalKind::Work => {
+            Err(ValueRefusal::TooMuchWork)
         }
-    }
+        Err(EvalStop::Refused(refusal)) => Err(ValueRefusal::Refused(*refusal)),
+    };
+    Ok(CountedValue { value, units: work.spent() })
 }
 
 /// The significant bits that are wanted.
@@ -102,28 +138,11 @@ impl PrecisionAim {
         PrecisionLimits::for_digits(self.digits())
     }
 
-    fn budget_units(self) -> u64 {
-        WORK_UNITS_MAX + UNITS_PER_BIT * u64::from(self.bits)
-    }
-
     fn real_value(
         self,
-        expression: &Expression,
-        control: &Control,
+        work: &mut WorkBudget<'_>,
+        ComplexValue { re, im }: ComplexValue,
     ) -> Result<Result<RealValue, ValueRefusal>, EvalStop> {
-        if !expression.is_value() {
-            return Err(malformed());
-        }
-        let mut builder = CodeBuilder::new(self.rules().answers, &[]);
-        let start = builder.add(expression, 0);
-        let code = builder.finish();
-        let mut work = WorkBudget::new(self.budget_units(), control);
-        work.allows_long_values = true;
-        let arithmetic = Arithmetic::with_limits(self.rules(), work, self.limits());
-        let mut evaluator = Evaluator::new(&code, arithmetic, Variables::new(&[], &[]), Evidence::Ignored);
-        let ComplexValue { re, im } = evaluator.value(start)?.into_term().into_parts();
-        let work = evaluator.work();
-
         let imaginary = self.first_interval(work, &im)?;
         if imaginary.sign() != IntervalSign::AroundZero {
             return Ok(Err(ValueRefusal::Complex));

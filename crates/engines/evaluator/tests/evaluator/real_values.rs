@@ -99,13 +99,13 @@ fn a_value_that_is_not_real_or_too_costly_is_refused() {
     assert_eq!(value("exp(i)", 200), Err(ValueRefusal::Complex));
     assert_eq!(value("1 + i / 10^5000", 200), Err(ValueRefusal::Complex));
     assert_eq!(value("1 + i * (erf(1) - erf(1))", 200), Err(ValueRefusal::NotProvenReal));
+    assert_eq!(value("powmod(3, 7^100000, 11^100000 + 2)", 200), Err(ValueRefusal::TooMuchWork));
     for (text, kind) in [
         ("zeta(1)", RefusalKind::Undefined),
         ("ln(3 - pi)", RefusalKind::Undefined),
         ("1 / sin(pi)", RefusalKind::Undefined),
         ("sum(k in 1..: 1/k)", RefusalKind::Undefined),
         ("exp(exp(100))", RefusalKind::Size),
-        ("powmod(3, 7^100000, 11^100000 + 2)", RefusalKind::Work),
         ("1 < 2", RefusalKind::Syntax),
     ] {
         let Err(ValueRefusal::Refused(refusal)) = value(text, 200) else { panic!("{text} is not refused") };

@@ -45,6 +45,10 @@ pub fn check(constant: &ClosedForm, decimals: u64) -> Result<(), Refusal> {
         for formula in constant.formulas() {
             let trial = Trial::of(lowered(constant, *formula, decimals)?, decimals, &checks)?;
             trial.check_slow_decimals(decimals)?;
+            // The two ways of one expression have the same slow parts.
+            if trials.is_empty() || constant.equals().is_some() {
+                trial.check_slow_work(decimals, &control)?;
+            }
             trials.push(trial);
         }
         let [first, second] = &trials[..] else { return Ok(()) };

@@ -7,6 +7,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use arithmetic::{
+    control::Control,
     decimal_digits::{LOG2_10, digits_to_bits},
     product::limbs::signed,
 };
@@ -26,7 +27,7 @@ use crate::constants::{
     checked_int::ResidueChecks,
     decimal::GuardDigits,
     functions::gamma,
-    graph::{GraphEvaluation, NodeError, ball_of},
+    graph::{GraphEvaluation, NodeError, ball_of, evaluator_bits},
     refusal::Refusal,
 };
 
@@ -34,7 +35,7 @@ use crate::constants::{
 pub(super) const FIRST_BITS: u64 = 256;
 /// The last precision if all parts are near 1. Huge and tiny parts raise it.
 const LAST_BITS: u64 = 8_192;
-/// The same if a part is slow.
+/// The same if a part is slow, unless the evaluator is quick at the next precision.
 const SLOW_LAST_BITS: u64 = 1_024;
 /// Parts with a larger binary exponent raise no precision, because the trial would be long work itself.
 const SPAN_BITS_MAX: u64 = 1 << 20;
@@ -66,6 +67,11 @@ pub(super) fn digits_in(bits: i64) -> i64 {
     bits / 100_000 * 30_103 + bits % 100_000 * 30_103 / 100_000
 }
 
+/// Rounds a positive estimate down.
+fn two_leading_digits(estimate: u64) -> u64 {
+    estimate - estimate % 10_u64.pow(estimate.ilog10().saturating_sub(1))
+}
+
 impl<'f> Trial<'f> {
     pub(super) fn of(
         form: &'f LoweredForm,
@@ -89,8 +95,7 @@ impl<'f> Trial<'f> {
         trial.sort_parts(balls)?;
         let opinion = match form.graph.root().operation {
             Operation::Evaluated(index) => trial.evaluation.exact_parts.get(&index).cloned(),
-            _ => evaluator::enclose(&form.expression, FIRST_BITS.try_into().unwrap_or(0), checks.control())?
-                .ok(),
+            _ => evaluator::enclose(&form.expression, evaluator_bits(FIRST_BITS), checks.control())?.ok(),
         };
         let expected = opinion.as_ref().map(|value| trial.whole(ball_of(value, balls))).transpose()?;
         let found = if let Some(RealValue::Exact(exact)) = opinion {
@@ -142,11 +147,7 @@ impl<'f> Trial<'f> {
                 let size = value.least_log2().map_or(0, i64::unsigned_abs);
                 span = span.max(if size <= SPAN_BITS_MAX { size } else { 0 });
             });
-            let last_bits = match self.slow_part {
-                None => LAST_BITS + 4 * span,
-                Some(_) => (SLOW_LAST_BITS + 4 * span).min(digits_to_bits(EVALUATED_DECIMALS_MAX, LOG2_10)),
-            };
-            let failure = match result {
+            let failure: DigitsError = match result {
                 Ok(value) if value.is_zero() => {
                     self.value = value;
                     self.exact = Some(Rational::new());
@@ -160,7 +161,9 @@ impl<'f> Trial<'f> {
                         self.slow_part.is_some() || self.bits >= THOROUGH_BITS_MAX.min(2 * span);
                     if let Some(first) = self.whole(self.run_after(decimals, balls))?.filter(|_| is_thorough)
                     {
-                        self.guard_digits = GuardDigits { first, last: first + span };
+                        // The evaluator does not tell how small the terms of a slow sum are.
+                        let unseen = self.slow_part.map_or(0, |_| EVALUATED_DECIMALS_MAX);
+                        self.guard_digits = GuardDigits { first, last: first + span + unseen };
                         return Ok(());
                     }
                     Refusal::ShortDecimal { part: Arc::clone(&self.name) }.into()
@@ -168,11 +171,36 @@ impl<'f> Trial<'f> {
                 Err(error @ NodeError { error: BallError::Imprecise, .. }) => error.into(),
                 Err(error) => return Err(error.into()),
             };
-            if self.bits >= last_bits {
-                return Err(failure);
-            }
-            self.bits = last_bits.min(4 * self.bits);
+            self.bits = self.next_bits(span, balls.control())?.ok_or(failure)?;
         }
+    }
+
+    /// Returns `None` if the current precision is the last.
+    fn next_bits(&self, span: u64, control: &Control) -> Result<Option<u64>, DigitsError> {
+        let mut bits = 4 * self.bits;
+        if self.slow_part.is_none() {
+            bits = bits.min(LAST_BITS + 4 * span);
+        } else {
+            bits = bits.min(digits_to_bits(EVALUATED_DECIMALS_MAX, LOG2_10));
+            let usual_last = SLOW_LAST_BITS + 4 * span;
+            for (_, index) in self.slow_parts() {
+                let expression = &self.evaluation.graph.expressions[index];
+                if bits > usual_last && !evaluator::is_quick(expression, evaluator_bits(bits), control)? {
+                    bits = usual_last;
+                }
+            }
+        }
+        Ok(Some(bits).filter(|bits| *bits > self.bits))
+    }
+
+    /// Lists the inexact parts that only the evaluator encloses, each with the index of its expression.
+    fn slow_parts(&self) -> impl Iterator<Item = (&GraphNode, usize)> {
+        self.evaluation.graph.nodes.iter().filter_map(|node| match node.operation {
+            Operation::Evaluated(index) if !self.evaluation.exact_parts.contains_key(&index) => {
+                Some((node, index))
+            }
+            _ => None,
+        })
     }
 
     /// Returns about how many zeros or nines are seen to follow the last decimal. Returns `None` if the value may be a
@@ -234,7 +262,34 @@ impl<'f> Trial<'f> {
         if working <= EVALUATED_DECIMALS_MAX + SLOW_SPARE_DECIMALS {
             return Ok(());
         }
-        self.check_slow_decimals(decimals).and(self.check_slow_decimals(working))
+        self.check_slow_decimals(decimals)?;
+        match self.slow_part {
+            Some(node) => Err(Refusal::TooPrecise { part: Arc::clone(&node.part), needed: working }),
+            None => Ok(()),
+        }
+    }
+
+    /// Fails if a slow part is expected to run out of work before it has these decimals.
+    pub(super) fn check_slow_work(&self, decimals: u64, control: &Control) -> Result<(), DigitsError> {
+        let bits = evaluator_bits(self.precision_for(digits_to_bits(decimals, LOG2_10)));
+        if self.exact.is_some() || u64::from(bits) <= self.bits {
+            return Ok(());
+        }
+        let parts = self.slow_parts().count() as u64;
+        for (node, index) in self.slow_parts() {
+            let reached =
+                evaluator::reachable_bits(&self.evaluation.graph.expressions[index], bits, parts, control)?;
+            if reached == bits {
+                continue;
+            }
+            let part = Arc::clone(&node.part);
+            let missing = digits_in((bits - reached).into()).unsigned_abs() + 1;
+            return Err(DigitsError::from(match decimals.saturating_sub(missing) {
+                0 => Refusal::TooPrecise { part, needed: digits_in(bits.into()).unsigned_abs() },
+                possible => Refusal::TooLong { part, needed: decimals, limit: two_leading_digits(possible) },
+            }));
+        }
+        Ok(())
     }
 
     /// Returns the precision at which the graph is expected to give `point` bits after the point.
