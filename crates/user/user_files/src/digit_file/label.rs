@@ -10,7 +10,8 @@ pub(super) struct NumberLabel {
     pub(super) is_negative: bool,
     /// The constant whose name is all that precedes an equals sign or a colon.
     pub(super) named: Option<Constant>,
-    /// Whether an equals sign follows a name that can mean nothing else. `e` and `phi` are also variables.
+    /// Whether an equals sign follows a name that can mean nothing else. `e` is also a variable, and the golden
+    /// ratio is also 0.618….
     pub(super) is_definition: bool,
 }
 
@@ -23,11 +24,9 @@ impl NumberLabel {
             return label;
         }
         let name = String::from_utf8_lossy(name.trim_ascii()).to_lowercase().replace('π', "pi");
-        Self {
-            named: name.parse().ok(),
-            is_definition: *mark == b'=' && !["e", "phi"].contains(&&*name),
-            ..label
-        }
+        let named = name.parse().ok();
+        let is_ambiguous = matches!(named, Some(Constant::E | Constant::GoldenRatio));
+        Self { named, is_definition: *mark == b'=' && !is_ambiguous, ..label }
     }
 }
 

@@ -13,6 +13,7 @@
 //! | invisible | `invisible.rs` | colour codes and characters without width are removed |
 //! | emphasis | `emphasis.rs` | bold digits among others are plain ones |
 //! | markup | `markup.rs` | tags are blanks, and a row is a line |
+//! | integer part | `integer_part.rs` | the groups and lines before the point of a closed form are one number |
 //! | opening | `opening.rs` | where a number begins within any text |
 //! | first digits | `first_digits.rs` | where it begins behind other numbers |
 //! | start, numbering | `start.rs`, `layout.rs`, `counting.rs` | where digits without an opening begin, and whether lines have counts |
@@ -41,6 +42,7 @@ mod gap;
 mod groups;
 mod history;
 mod identity;
+mod integer_part;
 mod invisible;
 mod joint;
 mod label;

@@ -1,5 +1,7 @@
 //! Names the constant of a file that comes without one, by the beginning of the file. A list of expressions has none.
 
+use std::cmp::Reverse;
+
 use job::{
     claims::{ClaimedConstant, Radix},
     digits::Constant,
@@ -12,6 +14,7 @@ use super::{
     literals::NumberLiteral,
     opening::{self, BareDigits, NumberOpening},
     simple_forms,
+    value::{Closeness, NumberValue},
 };
 
 fn lines<'c>(cursor: &'c TextCursor<'_>) -> impl Iterator<Item = DigitLine<'c>> {
@@ -20,13 +23,26 @@ fn lines<'c>(cursor: &'c TextCursor<'_>) -> impl Iterator<Item = DigitLine<'c>> 
 
 /// Prefers a named constant to a closed form.
 pub(super) fn any_constant(cursor: &TextCursor<'_>) -> Option<ClaimedConstant> {
-    named_constant(cursor, 0).or_else(|| in_column(cursor)).map(Into::into).or_else(|| {
+    named_constant(cursor, 0).or_else(|| in_column(cursor)).map(Into::into).or_else(|| by_values(cursor))
+}
+
+/// Names the closed form of the longest known number, unless that and all others may be failed attempts at a named constant.
+fn by_values(cursor: &TextCursor<'_>) -> Option<ClaimedConstant> {
+    let known = || {
         let literals = lines(cursor).flat_map(|line| NumberLiteral::all(line.text));
-        let known = literals.filter_map(|literal| Some((literal.value.digits.len(), constant_of(&literal)?)));
-        known
-            .reduce(|first, other| if other.0 > first.0 { other } else { first })
-            .map(|(_, constant)| constant)
-    })
+        literals.filter_map(|literal| Some((constant_of(&literal)?, literal)))
+    };
+    let (constant, longest) = known().min_by_key(|(_, literal)| Reverse(literal.value.digits.len()))?;
+    let is_common = |named: &Constant| known().all(|(_, literal)| is_attempt_at(*named, &literal));
+    let attempted = simple_forms::named_constants().find(|named| is_attempt_at(*named, &longest));
+    Some(attempted.filter(is_common).map_or(constant, Into::into))
+}
+
+/// Whether a number has the name of a constant, or its decimals behind any integer part.
+fn is_attempt_at(constant: Constant, literal: &NumberLiteral) -> bool {
+    let fraction = NumberValue::new(false, b"", &literal.decimals, literal.suffix.exponent.unwrap_or(0));
+    let closeness = fraction.closeness(&NumberValue::of_double(constant.approximation().fract()));
+    literal.label.named == Some(constant) || closeness >= Closeness::Agrees
 }
 
 fn constant_of(literal: &NumberLiteral) -> Option<ClaimedConstant> {

@@ -8,6 +8,7 @@ use wire::limits::{CLAIM_DIGITS_MAX, DECIMALS_MAX};
 
 use super::{
     DigitFileError, DigitSink,
+    characters::LONG_RUN_DIGITS,
     closing::NumberSuffix,
     identity::{Identity, PointedNumber},
     label::NumberLabel,
@@ -300,12 +301,16 @@ impl<'a, 's> NumberSink<'a, 's> {
         NumberHead { kinship, identity, zeros, radius_of_double }
     }
 
-    /// Ends a derived constant at its first seam if few digits follow. Nobody has claimed it, so a count or an index behind it
+    /// Ends a derived constant before its first short group if few digits follow. Nobody has claimed it, so a count or an index behind it
     /// must not refuse the file.
     fn drop_doubtful_end(&mut self) {
         let is_derived = matches!(self.head.identity, Identity::Other(_))
             && (self.form.is_negative || !matches!(self.head.kinship, Kinship::Other(_)));
-        if let Some(seam) = self.form.doubts.seams.first().filter(|_| is_derived)
+        let seams = &self.form.doubts.seams;
+        let group_ends = seams.iter().skip(1).map(|seam| seam.place).chain([self.count()]);
+        let first_short =
+            seams.iter().zip(group_ends).find(|(seam, end)| *end < seam.place + LONG_RUN_DIGITS as u64);
+        if let Some((seam, _)) = first_short.filter(|_| is_derived)
             && let Ok(place @ VALUE_DIGITS_MIN..) = usize::try_from(seam.place)
             && self.chunk.len() < place + SAMPLE_DIGITS
         {

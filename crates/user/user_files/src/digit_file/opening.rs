@@ -269,14 +269,16 @@ impl OpeningSearch<'_> {
         }
         let samples = DigitSamples::of(after);
         let recognised = self.recognise(Some(integer), &samples);
-        // The rules for digits without an opening know no sign and no exponent, so a short closed form opens here.
+        // The rules for digits without an opening know no sign, exponent or long integer part. So a short closed form opens here.
         let suffix = || {
             NumberSuffix::at(&after[leading_digits(after)..], Radix::Decimal, self.likeness.exponent_end())
         };
+        let is_negative = without_minus(&self.text[..self.begins]).len() < self.begins;
+        let is_large = integer.len() > THOUSANDS_DIGITS;
         let is_short_form = self.likeness.is_form_claimed()
-            && self.label.is_empty()
             && first_group > 0
-            && (without_minus(&self.text[..self.begins]).len() < self.begins || suffix().is_some());
+            && (self.label.trim_ascii().is_empty() && (is_negative || is_large || suffix().is_some())
+                || is_large && self.likeness.has_integer_part(integer));
         let is_near = is_short_form || self.likeness.is_near(integer, &samples.decimal);
         let has_integer_part =
             recognised.map_or(is_near, |(_, it)| it.has_integer_part) && !integer.is_empty();

@@ -156,20 +156,29 @@ impl<'a> FileSurvey<'a> {
         survey
     }
 
+    fn dwarfs_anchor(&self, number: &FoundNumber) -> bool {
+        self.anchor
+            .is_some_and(|anchor| anchor < SAMPLE_DIGITS as u64 && number.digits > DWARFING_RATIO * anchor)
+    }
+
     fn is_comparable(&self, number: &FoundNumber) -> bool {
+        // A short right number must not hide a wrong sign or a wrong first digit of the result.
+        let may_be_result = self.dwarfs_anchor(number)
+            && !number.is_in_sentence
+            && !self.likeness.is_guessed
+            && (self.likeness.is_form_claimed() || number.kinship.is_like_claim());
         number.kinship != Kinship::Rescaled && number.shape != NumberShape::Aside
-            || self.takes_any && number.form.exponent == 0 && number.form.radix == Radix::Decimal
+            || (self.takes_any || may_be_result)
+                && number.form.exponent == 0
+                && number.form.radix == Radix::Decimal
     }
 
     /// Whether the job's constant may mean a number that is not like it.
     fn may_mean(&self, number: &FoundNumber) -> bool {
         let is_longest = Some(number.digits) == self.longest;
-        let dwarfs_anchor = self
-            .anchor
-            .is_some_and(|anchor| anchor < SAMPLE_DIGITS as u64 && number.digits > DWARFING_RATIO * anchor);
-        let is_main = is_longest && (!self.is_anchored || dwarfs_anchor && number.is_derived());
+        let is_main = is_longest && (!self.is_anchored || self.dwarfs_anchor(number) && number.is_derived());
         let is_meant = match number.identity {
-            Identity::Other(_) if self.likeness.is_guessed => false,
+            Identity::Other(_) if self.likeness.is_guessed && self.likeness.is_form_claimed() => false,
             Identity::Other(_) => {
                 is_main && number.length > self.agreeing_length + LENGTH_SLACK_DIGITS
                     || self.common == CommonTrait::FirstDecimals && !self.likeness.is_form_claimed()

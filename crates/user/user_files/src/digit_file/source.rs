@@ -146,6 +146,11 @@ impl<'a> DigitSource<'a> {
         &self.window[self.taken..self.window.len() - self.held]
     }
 
+    pub(super) fn unread_mut(&mut self) -> &mut [u8] {
+        let end = self.window.len() - self.held;
+        &mut self.window[self.taken..end]
+    }
+
     /// Takes the first `bytes` of [`Self::unread`].
     pub(super) fn take(&mut self, bytes: usize) -> &[u8] {
         self.taken += bytes;

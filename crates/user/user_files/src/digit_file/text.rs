@@ -12,6 +12,7 @@ use super::{
     content::{ContentFinder, TAIL_BYTES_MAX, TextContent},
     history::extent::NumberExtent,
     identity::Identity,
+    integer_part,
     label::NumberLabel,
     likeness::Kinship,
     lines::{DigitLine, TextCursor},
@@ -32,8 +33,13 @@ const LINE_DIGITS_MIN: usize = 10;
 
 pub(super) fn read(source: DigitSource<'_>, sink: NumberSink<'_, '_>) -> Result<DigitFile, DigitFileError> {
     let source = if sink.likeness.is_before_version_3() { source } else { source.without_invisible()? };
+    let mut cursor = TextCursor::new(source);
+    if sink.likeness.is_form_claimed() && !sink.likeness.is_guessed {
+        let (integer, decimals) = sink.likeness.beginning();
+        integer_part::join(cursor.source.unread_mut(), integer, decimals);
+    }
     let mut reader = TextReader {
-        cursor: TextCursor::new(source),
+        cursor,
         skips: SkipLog::new(sink.likeness.knows_values().then(LiteralLog::default)),
         sink,
         spots: Vec::new(),

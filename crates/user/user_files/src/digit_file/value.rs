@@ -1,5 +1,7 @@
 //! Compares the value of a decimal number with a known one, however the number is spelled.
 
+use std::{ops::RangeInclusive, str::FromStr};
+
 use job::claims::Radius;
 
 /// A number is judged by its value only if it has this many significant digits.
@@ -9,7 +11,9 @@ pub(super) const MISTAKEN_DIGITS_MIN: usize = VALUE_DIGITS_MIN + 2;
 /// A double determines this many digits, also after a few operations.
 pub(super) const COMPARED_DIGITS: usize = 13;
 /// The shortest and the longest form in which programs print a double with its rounding error.
-const DOUBLE_DIGITS: std::ops::RangeInclusive<usize> = 16..=120;
+const DOUBLE_DIGITS: RangeInclusive<usize> = 16..=120;
+/// The same for a float of 32 bits. Fewer digits are too often those of a float by chance.
+const SINGLE_DIGITS: RangeInclusive<usize> = 11..=120;
 
 /// The number `0.DIGITS` times `10^magnitude`.
 #[derive(Clone)]
@@ -58,12 +62,19 @@ impl NumberValue {
         Self::new(value < 0.0, integer.as_bytes(), fraction.as_bytes(), exponent.parse().unwrap_or(0))
     }
 
+    /// Returns the float nearest to the magnitude, if the count of digits is among `lengths`.
+    fn parsed<F: FromStr>(&self, lengths: &RangeInclusive<usize>) -> Option<F> {
+        let digits = str::from_utf8(&self.digits).ok().filter(|digits| lengths.contains(&digits.len()))?;
+        format!("0.{digits}e{}", self.magnitude).parse().ok()
+    }
+
+    fn is_print_of(&self, float: f64) -> bool {
+        Self::rounded(float, self.digits.len()).digits == self.digits
+    }
+
     /// Returns the magnitude, if the number is a double that was printed in full.
     fn as_double(&self) -> Option<f64> {
-        let digits =
-            str::from_utf8(&self.digits).ok().filter(|digits| DOUBLE_DIGITS.contains(&digits.len()))?;
-        let double: f64 = format!("0.{digits}e{}", self.magnitude).parse().ok()?;
-        (Self::rounded(double, digits.len()).digits == self.digits).then_some(double)
+        self.parsed(&DOUBLE_DIGITS).filter(|double| self.is_print_of(*double))
     }
 
     /// If the number is a double that was printed in full, returns the error that its last bit allows.
@@ -78,6 +89,12 @@ impl NumberValue {
     pub(super) fn is_high_part(&self) -> bool {
         const CLEARED_BITS_MIN: u32 = 16;
         self.as_double().is_some_and(|double| double.to_bits().trailing_zeros() >= CLEARED_BITS_MIN)
+    }
+
+    /// Whether the number is a float of 32 bits that was printed with more digits than it determines.
+    pub(super) fn is_single_float(&self) -> bool {
+        let single: Option<f32> = self.parsed(&SINGLE_DIGITS);
+        single.is_some_and(|single| self.is_print_of(single.into()))
     }
 
     /// Counts the equal first digits, wherever the points stand.

@@ -120,6 +120,44 @@ fn a_closed_form_is_read_in_every_layout() {
 }
 
 #[test]
+fn a_long_integer_part_may_be_wrapped_or_grouped_and_have_few_decimals() {
+    let mut cases = Vec::new();
+    for form in ["exp(10)", "exp(30)", "-exp(50)", "exp(161)", "exp(1000)"] {
+        for decimals in [1, 3, 12] {
+            let text = digits_of(form, decimals);
+            cases.extend([
+                (form, changed(&text, 2), "wrong: "),
+                (form, changed(&text, text.len() - 1), "wrong: "),
+                (form, format!("x = {text}"), "right: "),
+                (form, text, "right: "),
+            ]);
+        }
+        let text = digits_of(form, 300);
+        for (width, separator) in [(68, "\\\n"), (70, "\n"), (20, "\r\n"), (10, " ")] {
+            cases.extend([
+                (form, grouped(&text, width, separator), "right: the file…decimal 300"),
+                (form, grouped(&changed(&text, 2), width, separator), "wrong: "),
+                (
+                    form,
+                    grouped(&changed(&text, text.len() - 101), width, separator),
+                    "wrong: …decimal is 200",
+                ),
+            ]);
+        }
+    }
+    assert_verdicts(cases);
+    assert_verdicts([
+        ("exp(pi * sqrt(163))", "262,537,412,640,768,743.99999999999925007", "right: "),
+        ("exp(pi * sqrt(163))", "-262,537,412,640,768,743.99999999999925007", "wrong: …minus sign"),
+        ("exp(pi * sqrt(163))", "1,262,537,412,640,768,743.99999999999925007", "wrong: "),
+        ("exp(10)", "22 026.4657948067165169579", "right: "),
+        ("-exp(pi)", "<p>&minus;23.14069263277926900572</p>", "right: "),
+        ("-exp(pi)", "–23.14069263277926900572", "right: "),
+        ("exp(pi)", "<p>&minus;23.14069263277926900572</p>", "wrong: …minus sign"),
+    ]);
+}
+
+#[test]
 fn the_value_decides_and_not_the_spelling() {
     assert_verdicts([
         ("1/8", "0.125", "right: "),

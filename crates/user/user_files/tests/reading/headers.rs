@@ -57,6 +57,8 @@ fn scientific(text: &str) -> String {
 
 #[test]
 fn a_simple_closed_form_is_judged_in_any_spelling_and_despite_one_mistake() {
+    // Beside pi alone, pi - 3 may be a wrong pi.
+    let header = |number: String| beside_pi(&number) + "#define C 2.718281828459045235360287471352\n";
     let mut cases = Vec::new();
     for (index, form) in FORMS.into_iter().enumerate() {
         for decimals in [15, 28] {
@@ -66,9 +68,9 @@ fn a_simple_closed_form_is_judged_in_any_spelling_and_despite_one_mistake() {
             for (text, parts) in [
                 (changed(&text, at), "wrong: …the number in line 2"),
                 (dropped, "wrong: …the number in line 2"),
-                (text, "right: …2 of the file's 2 numbers are right"),
+                (text, "right: …3 of the file's 3 numbers are right"),
             ] {
-                cases.extend([scientific(&text), text].map(|number| ("", beside_pi(&number), parts)));
+                cases.extend([scientific(&text), text].map(|number| ("", header(number), parts)));
             }
         }
     }
@@ -100,6 +102,30 @@ fn only_a_claim_can_be_wrong() {
         ("pi", "6.28318530717958647692".to_owned(), "wrong: "),
         ("pi", beside_pi("0.14159265358979323846"), "wrong: "),
         ("2*pi", beside_pi("6.28318530717958647692"), "right: …2 of the file's 2"),
+    ]);
+}
+
+#[test]
+fn round_numbers_and_floats_leave_a_right_file_right() {
+    let numbers = ["0.500000000000", "0.10000000000000009", "5.050000000000000", "1.4426950216e+00"];
+    assert_verdicts(numbers.map(|number| ("", beside_pi(number), "right: ")));
+    assert_verdicts([("", format!("pi = 3.{PI}\ngolden_ratio = 0.6180339887498948482045868"), "right: ")]);
+}
+
+#[test]
+fn a_failed_attempt_does_not_pass_as_a_closed_form() {
+    let half_pi = digits_of("pi/2", 100);
+    let in_two_strings = |text: &str| beside_pi(&format!("\"{}\"\n  \"{}\";", &text[..60], &text[60..]));
+    assert_verdicts([
+        ("", digits_of("1 + sqrt(2)", 100), "refused: "),
+        ("", format!("Golden ratio:\n{}", digits_of("1 + golden_ratio", 100)), "refused: "),
+        ("", format!("run 1: 3.{PI}\nrun 2: 0.{PI}"), "refused: …line 2"),
+        ("", format!("expected 3.14159265358979\npi: {half_pi}"), "refused: …line 2"),
+        ("", format!("pi = -3.{PI}"), "wrong: …minus sign"),
+        ("pi", format!("about: 3.14159265358979\nresult: -3.{PI}"), "wrong: …minus sign"),
+        ("pi/2", format!("about: 1.57079632679489\nresult: -{half_pi}"), "wrong: …minus sign"),
+        ("", in_two_strings(&half_pi), "right: …pi/2 up to decimal 100"),
+        ("", in_two_strings(&changed(&half_pi, 90)), "wrong: …decimal is 89"),
     ]);
 }
 

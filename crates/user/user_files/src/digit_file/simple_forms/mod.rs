@@ -51,9 +51,10 @@ struct FormTable {
 
 impl FormTable {
     fn new() -> Self {
-        // A rule may yield a fraction, zero or a pole, as with sin(pi/2).
+        // A rule may yield a fraction, zero or a pole, as with cosh(ln(10)) = 101/20 and tan(pi/2).
+        let is_fraction = |value: f64| (1200.0 * value - (1200.0 * value).round()).abs() < 1e-8;
         let is_irrational =
-            |value: f64| value.abs() < 1e7 && (12.0 * value - (12.0 * value).round()).abs() > 1e-9;
+            |value: f64| value.is_finite() && !is_fraction(value) && !is_fraction(value.recip());
         let mut table = Self::default();
         for form in rules::all().into_iter().filter(|form| is_irrational(form.value)) {
             let value = NumberValue::of_double(form.value);
@@ -88,6 +89,7 @@ pub(super) fn find(value: &NumberValue) -> Option<FormMatch> {
     }
     FORMS.candidates(value).filter(|_| !value.is_high_part()).find_map(|(closeness, form)| {
         let spare_digits = match closeness {
+            Closeness::Shares(_) if value.is_single_float() => return None,
             Closeness::Shares(shared) => Some(shared.checked_sub(resembling_digits(&form.text))?),
             Closeness::Agrees | Closeness::Equal => None,
         };
@@ -139,4 +141,25 @@ fn fraction(value: &NumberValue) -> Option<String> {
     };
     let fractions = (2..=DENOMINATOR_MAX).flat_map(|b| (1..b).map(move |a| (a, b)));
     fractions.filter(|(a, b)| rules::are_coprime(*a, *b)).find(agrees).map(|(a, b)| format!("{a}/{b}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use arithmetic::control::Control;
+    use job::closed_form::ClosedForm;
+
+    use super::*;
+
+    #[test]
+    #[ignore = "ci: computes some thousand constants"]
+    fn workers_can_compute_every_form_and_it_has_its_value() {
+        for KnownForm { text, value } in &FORMS.forms {
+            let form = ClosedForm::parse(text).expect(text);
+            let digits =
+                compute::closed_form::digits(&form, form.formulas()[0], 30, &Control::default()).expect(text);
+            let computed = NumberValue::of_double(digits.parse().expect(text));
+            assert!(computed.closeness(value) >= Closeness::Agrees, "{text}");
+            assert_eq!(computed.is_negative, value.is_negative, "{text}");
+        }
+    }
 }
