@@ -34,6 +34,10 @@ const FORECAST_BITS_MIN: u32 = 256;
 const FORECAST_MARGIN: u64 = 4;
 /// Narrowing an enclosure may use one in this many parts of the remaining budget.
 const NARROWING_SHARES: u64 = 2;
+/// It may also take no more than this many times the work of the first enclosure, because a hidden zero never gets its bits.
+const NARROWING_FACTOR_MAX: u64 = 8;
+/// So much work is always allowed for it.
+const NARROWING_UNITS_MIN: u64 = 20_000_000;
 
 /// The value of a real expression.
 #[derive(Debug, Clone, PartialEq)]
@@ -170,12 +174,14 @@ impl PrecisionAim {
     /// Makes up for the bits that have cancelled, as far as the limits allow.
     fn narrow_interval(self, work: &mut WorkBudget<'_>, value: &TermValue) -> Result<Interval, EvalStop> {
         let mut interval = self.first_interval(work, value)?;
+        let allowance = (NARROWING_FACTOR_MAX * work.spent()).max(NARROWING_UNITS_MIN);
         let next_bits = interval.bits() + self.missing_bits(&interval) + GUARD_BITS;
         for (bits, _) in precisions_from(next_bits, self.limits().last_bits) {
             if self.missing_bits(&interval) == 0 {
                 break;
             }
-            match work.attempt(NARROWING_SHARES, |work| enclose_value(work, value, bits))? {
+            let shares = (work.remaining() / allowance).max(NARROWING_SHARES);
+            match work.attempt(shares, |work| enclose_value(work, value, bits))? {
                 Some(EnclosureResult::Within(narrower)) => interval = narrower,
                 _ => break,
             }

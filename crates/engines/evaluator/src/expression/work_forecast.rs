@@ -11,6 +11,8 @@ use super::real_value::{ValueRefusal, budget_units, enclose_within};
 const FIRST_BITS: u32 = 128;
 /// The evaluator works with about this many more bits than it is asked for.
 const WORKING_BITS: f64 = 100.0;
+/// The exponent rises by about this beyond the samples, where long products take an ever larger part of the work.
+const EXPONENT_RISE: f64 = 0.3;
 /// The most work that counts as quick.
 const QUICK_UNITS: u64 = 200_000_000;
 
@@ -68,5 +70,5 @@ pub fn reachable_bits(
 fn exceeds_budget(earlier: WorkSample, last: WorkSample, bits: u32) -> bool {
     let growth = |from: u32, to: u32| (f64::from(to) + WORKING_BITS) / (f64::from(from) + WORKING_BITS);
     let exponent = (last.units as f64 / earlier.units as f64).log(growth(earlier.bits, last.bits));
-    last.units as f64 * growth(last.bits, bits).powf(exponent) > budget_units(bits) as f64
+    last.units as f64 * growth(last.bits, bits).powf(exponent + EXPONENT_RISE) > budget_units(bits) as f64
 }

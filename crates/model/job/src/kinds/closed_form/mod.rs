@@ -130,9 +130,9 @@ impl TaskKind for ClosedFormDigits {
         let may_be_slow = self.decimals <= EVALUATED_DECIMALS_MAX
             && self.constant.lowered(formula).is_some_and(|form| !form.graph.expressions.is_empty());
         if may_be_slow {
-            // The time of the evaluator grows about as the square of that of binary splitting.
+            // This turns the growth of binary splitting into that of the evaluator, which is about quadratic.
             for sample in &mut samples {
-                sample.time_factor = sample.time_factor.powi(2);
+                sample.time_factor = sample.time_factor.powf(1.5);
             }
         }
         samples
