@@ -173,6 +173,10 @@ pub(super) fn is_aside(label: TextGap<'_>, text: &[u8], likeness: &Likeness) -> 
     let gap = TextGap(&text[written.len()..start]);
     let has_point = rest.starts_with(b"{")
         || matches!(rest.trim_ascii_start(), [b'.' | b',', after, ..] if !after.is_ascii_digit());
+    // The decimals of 0.000… or 9.999… also look as if they began with the integer part.
+    if likeness.is_form_claimed() && has_point && is_right() {
+        return false;
+    }
     // The next line has the next number in the same place.
     let next = sample(text, Radix::Decimal).find(|group| group.gap_before().ends_line());
     let is_separator =

@@ -1,7 +1,10 @@
 //! Decides which constant a number is. Its value decides, and not its spelling: `6.93…e-01` is ln 2, and `1.4159…e-01` is
 //! not a wrong sqrt(2).
 
-use job::claims::{ClaimedConstant, NumberForm};
+use job::{
+    claims::{ClaimedConstant, NumberForm},
+    digits::Constant,
+};
 
 use super::{
     label::NumberLabel,
@@ -56,13 +59,16 @@ impl PointedNumber<'_> {
             return Identity::of_spelling(self.kinship);
         }
         let by_value = self.by_value(likeness);
-        let Some(named) =
-            self.label.named.filter(|_| by_value != Identity::Claimed || self.label.is_definition)
-        else {
+        let Some(named) = self.label.named else { return by_value };
+        // Some call 0.618… the golden ratio.
+        let is_namesake = named == Constant::GoldenRatio && self.value.magnitude == 0;
+        let has_decimals = self.value.has_decimals_of(named) && !self.value.is_negative;
+        let is_stated = self.label.is_definition || has_decimals && !is_namesake;
+        if by_value == Identity::Claimed && !is_stated {
             return by_value;
-        };
+        }
         let closeness = self.value.closeness(&NumberValue::of_double(named.approximation()));
-        let is_meant = self.label.is_definition || closeness >= Closeness::Shares(NEAR_LEADING_DIGITS);
+        let is_meant = is_stated || closeness >= Closeness::Shares(NEAR_LEADING_DIGITS);
         let is_own = likeness.is_claimed(Some(named))
             || by_value == Identity::Claimed && closeness >= Closeness::Agrees;
         match (is_own, is_meant) {

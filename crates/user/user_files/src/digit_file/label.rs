@@ -11,7 +11,7 @@ pub(super) struct NumberLabel {
     /// The constant whose name is all that precedes an equals sign or a colon.
     pub(super) named: Option<Constant>,
     /// Whether an equals sign follows a name that can mean nothing else. `e` is also a variable, and the golden
-    /// ratio is also 0.618….
+    /// ratio and the lemniscate constant have several definitions.
     pub(super) is_definition: bool,
 }
 
@@ -25,7 +25,7 @@ impl NumberLabel {
         }
         let name = String::from_utf8_lossy(name.trim_ascii()).to_lowercase().replace('π', "pi");
         let named = name.parse().ok();
-        let is_ambiguous = matches!(named, Some(Constant::E | Constant::GoldenRatio));
+        let is_ambiguous = matches!(named, Some(Constant::E | Constant::GoldenRatio | Constant::Lemniscate));
         Self { named, is_definition: *mark == b'=' && !is_ambiguous, ..label }
     }
 }
@@ -33,6 +33,10 @@ impl NumberLabel {
 /// Removes a minus sign from the end. A hyphen, a subtraction and the mark of a comment stay.
 pub(super) fn without_minus(text: &[u8]) -> &[u8] {
     let before = text.strip_suffix(b"-").or_else(|| text.strip_suffix("−".as_bytes()));
-    let is_joined = |byte: &u8| byte.is_ascii_alphanumeric() || b"-)_.".contains(byte);
-    before.filter(|before| !before.last().is_some_and(is_joined)).unwrap_or(text)
+    before.filter(|before| !is_joined(before)).unwrap_or(text)
+}
+
+/// Whether a dash behind this text belongs to it, and so is no sign.
+pub(super) fn is_joined(text: &[u8]) -> bool {
+    text.last().is_some_and(|byte| byte.is_ascii_alphanumeric() || b"-)_.".contains(byte))
 }

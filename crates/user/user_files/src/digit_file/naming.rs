@@ -14,7 +14,6 @@ use super::{
     literals::NumberLiteral,
     opening::{self, BareDigits, NumberOpening},
     simple_forms,
-    value::{Closeness, NumberValue},
 };
 
 fn lines<'c>(cursor: &'c TextCursor<'_>) -> impl Iterator<Item = DigitLine<'c>> {
@@ -38,11 +37,9 @@ fn by_values(cursor: &TextCursor<'_>) -> Option<ClaimedConstant> {
     Some(attempted.filter(is_common).map_or(constant, Into::into))
 }
 
-/// Whether a number has the name of a constant, or its decimals behind any integer part.
+/// Whether a number has the name of a constant, or its decimals behind any sign and integer part.
 fn is_attempt_at(constant: Constant, literal: &NumberLiteral) -> bool {
-    let fraction = NumberValue::new(false, b"", &literal.decimals, literal.suffix.exponent.unwrap_or(0));
-    let closeness = fraction.closeness(&NumberValue::of_double(constant.approximation().fract()));
-    literal.label.named == Some(constant) || closeness >= Closeness::Agrees
+    literal.label.named == Some(constant) || literal.value.has_decimals_of(constant)
 }
 
 fn constant_of(literal: &NumberLiteral) -> Option<ClaimedConstant> {

@@ -162,11 +162,12 @@ impl<'a> FileSurvey<'a> {
     }
 
     fn is_comparable(&self, number: &FoundNumber) -> bool {
-        // A short right number must not hide a wrong sign or a wrong first digit of the result.
+        // A short right number must not hide the wrong sign of a long one.
         let may_be_result = self.dwarfs_anchor(number)
             && !number.is_in_sentence
             && !self.likeness.is_guessed
-            && (self.likeness.is_form_claimed() || number.kinship.is_like_claim());
+            && self.likeness.is_form_claimed()
+            && number.kinship.is_like_claim();
         number.kinship != Kinship::Rescaled && number.shape != NumberShape::Aside
             || (self.takes_any || may_be_result)
                 && number.form.exponent == 0

@@ -2,7 +2,7 @@
 
 use std::{ops::RangeInclusive, str::FromStr};
 
-use job::claims::Radius;
+use job::{claims::Radius, digits::Constant};
 
 /// A number is judged by its value only if it has this many significant digits.
 pub(super) const VALUE_DIGITS_MIN: usize = 10;
@@ -117,6 +117,14 @@ impl NumberValue {
             shared if shared >= VALUE_DIGITS_MIN || self.has_one_mistake(known, shared) => Closeness::Agrees,
             shared => Closeness::Shares(shared),
         }
+    }
+
+    /// Whether the number agrees with a constant but for its sign and its integer part.
+    pub(super) fn has_decimals_of(&self, constant: Constant) -> bool {
+        let decimals = self.digits.iter().skip(usize::try_from(self.magnitude).unwrap_or(0));
+        let decimals: Vec<u8> = decimals.take(2 * COMPARED_DIGITS).copied().collect();
+        let fraction = Self::new(false, b"", &decimals, self.magnitude.min(0));
+        fraction.closeness(&Self::of_double(constant.approximation().fract())) >= Closeness::Agrees
     }
 
     /// Whether one mistake at index `at` explains all differences.
