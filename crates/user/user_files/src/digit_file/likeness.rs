@@ -456,6 +456,12 @@ impl Likeness {
         significant(integer) == significant(self.beginning().0)
     }
 
+    /// Whether the claimed constant has this integer part, but for at most one changed digit.
+    pub(super) fn has_near_integer_part(&self, integer: &[u8]) -> bool {
+        let known = self.beginning().0;
+        integer.len() == known.len() && differ_at_most(integer, known, 1)
+    }
+
     /// Moves the point to where the recognised value has it, so that `digits` starts after it. Records the integer
     /// part, the factor and the exponent that makes up for the move.
     pub(super) fn align(&self, lead: NumberLead, digits: &mut Vec<u8>, form: &mut NumberForm) -> Kinship {

@@ -274,7 +274,7 @@ impl OpeningSearch<'_> {
             NumberSuffix::at(&after[leading_digits(after)..], Radix::Decimal, self.likeness.exponent_end())
         };
         let is_negative = without_minus(&self.text[..self.begins]).len() < self.begins;
-        let is_large = integer.len() > THOUSANDS_DIGITS;
+        let is_large = integer.len() > THOUSANDS_DIGITS && self.likeness.has_near_integer_part(integer);
         let is_short_form = self.likeness.is_form_claimed()
             && first_group > 0
             && (self.label.trim_ascii().is_empty() && (is_negative || is_large || suffix().is_some())

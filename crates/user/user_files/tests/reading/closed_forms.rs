@@ -157,6 +157,7 @@ fn a_long_integer_part_may_be_wrapped_or_grouped_and_have_few_decimals() {
         ("exp(-100)", &format!("0.\n{}", grouped(&digits_of("exp(-100)", 200)[2..], 50, "\n")), "right: "),
         ("exp(-100)", &format!("0.\n0{}", &digits_of("exp(-100)", 200)[2..]), "wrong: "),
         ("-exp(pi)", "-23\n.14069263277926900572", "right: "),
+        ("exp(pi)", &format!("23.14069263277926900572\n\ntime\n{}", "1234.567\n".repeat(20_001)), "right: "),
         ("exp(10)", "22 026.4657948067165169579", "right: "),
         ("-exp(pi)", "<p>&minus;23.14069263277926900572</p>", "right: "),
         ("-exp(pi)", "–23.14069263277926900572", "right: "),
