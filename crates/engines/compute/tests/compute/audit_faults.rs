@@ -118,13 +118,15 @@ enum TrialResult {
 }
 
 fn trial(number: u64, computations: &[((Task, Formula), FaultFreeRun)]) -> (&'static str, TrialResult) {
-    let index = usize::try_from(pseudorandom(number, 1) % computations.len() as u64).unwrap();
-    let ((task, formula), baseline) = &computations[index];
-    let sites: Vec<Site> = Site::ALL.into_iter().filter(|site| baseline.results[site.name()] > 0).collect();
-    let which = usize::try_from(pseudorandom(number, 2) % (sites.len() as u64 + 1)).unwrap();
+    // The sites and the stored outcome take turns, because only a few computations have a root.
+    let site = Site::ALL.get(usize::try_from(number).unwrap() % (Site::ALL.len() + 1));
+    let reaches_site = |baseline: &FaultFreeRun| site.is_none_or(|site| baseline.results[site.name()] > 0);
+    let candidates: Vec<_> = computations.iter().filter(|(_, baseline)| reaches_site(baseline)).collect();
+    let index = usize::try_from(pseudorandom(number, 1) % candidates.len() as u64).unwrap();
+    let ((task, formula), baseline) = candidates[index];
     let seed: [u8; 32] = std::array::from_fn(|byte| pseudorandom(number, 100 + byte as u64).to_le_bytes()[0]);
     let run = |control: &Control| run_on_cpu_with_witness(task, *formula, control);
-    let (name, outcome, witness) = if let Some(site) = sites.get(which) {
+    let (name, outcome, witness) = if let Some(site) = site {
         let control = unchecked_drill(
             *site,
             pseudorandom(number, 3) % baseline.results[site.name()],
