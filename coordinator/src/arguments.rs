@@ -311,6 +311,10 @@ pub struct ServerArgs {
     /// coordinator deletes the oldest values
     #[arg(long, env = "QUORATE_KEEP", default_value = "20GB", value_name = "ROOM")]
     pub keep: ByteSize,
+    /// How much disk space this coordinator's ledger may take. Beyond that, its oldest entries expire for good. The
+    /// agreed value `cluster/keep-ledger` sets this for all coordinators at once [default: nothing expires]
+    #[arg(long, env = "QUORATE_KEEP_LEDGER", value_name = "ROOM", value_parser = crate::server::ledger_limit::parse_limit)]
+    pub keep_ledger: Option<ledger::LedgerLimit>,
     /// Also serve the cluster's web page and HTTP API at this address. `quorate-gateway` must be installed
     /// next to this executable
     #[arg(long, value_name = "IP:PORT")]

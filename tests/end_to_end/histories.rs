@@ -1,5 +1,5 @@
 //! Lets clients read, write, compare-and-set and delete agreed values while coordinators are killed, paused, cut off and
-//! moved, and change the cluster's key. It checks that the history of each key is linearizable.
+//! moved, change the cluster's key, and let entries expire. It checks that the history of each key is linearizable.
 //!
 //! Three gateways with two clients each reach three coordinators over slow wires. An operation counts as having no effect
 //! if its error does not say that it may have been agreed, so the checker also finds an error that hides a write.
@@ -22,7 +22,10 @@ use quorate_tests::{
 use serde_json::Value;
 use vote::rng::ScheduleRng;
 
-use crate::key_changes::{STEPS, TAKEN, key_in};
+use crate::{
+    expiry::{self, HAVE_EXPIRED, IS_REPLACED, LIMIT, LIMIT_KEY},
+    key_changes::{STEPS, TAKEN, key_in},
+};
 
 const GATEWAYS: usize = 3;
 const CLIENTS: usize = 2 * GATEWAYS;
@@ -57,6 +60,11 @@ enum Mishap {
     KillFollowerInRotation(usize),
     /// All are killed when the leader logs the step.
     KillAllInRotation(usize),
+    /// The ledger has a limit from now on. All are killed while entries expire.
+    KillAllInExpiry,
+    /// The same limit. The leader is away until the entries that it lacks have expired, and is killed again when it
+    /// begins to fetch what is kept.
+    KillInReplacement,
 }
 
 impl Mishap {
@@ -83,6 +91,8 @@ impl Mishap {
         Self::KillAllInRotation(1),
         Self::KillAllInRotation(2),
         Self::KillAllInRotation(3),
+        Self::KillAllInExpiry,
+        Self::KillInReplacement,
     ];
 }
 
@@ -303,6 +313,38 @@ fn rotate_with_kills(group: &mut CoordinatorGroup, watched: usize, step: &str, v
     until(keys, |keys| keys[0] != old_key && *keys == [keys[0]; 3]);
 }
 
+fn set_limit(group: &CoordinatorGroup, limit: &str) {
+    until(|| group.run_client(&["propose", LIMIT_KEY, limit]), |output| output.status.success());
+}
+
+fn kill_all_in_expiry(group: &mut CoordinatorGroup, watched: usize) {
+    set_limit(group, "");
+    let early = expiry::size(&group.state_dir(watched));
+    expiry::flood(group);
+    set_limit(group, LIMIT);
+    // The first kill meets the beginning of a round. At the second, one member has made a step.
+    for _ in 0..2 {
+        (0..3).for_each(|member| group.kill(member));
+        (0..3).for_each(|member| group.serve(member, &[]));
+        group.process(watched).wait_until_printed(HAVE_EXPIRED);
+    }
+    (0..3).for_each(|member| expiry::wait_for_base(&group.state_dir(member), early));
+}
+
+fn kill_in_replacement(group: &mut CoordinatorGroup, victim: usize) {
+    set_limit(group, LIMIT);
+    group.kill(victim);
+    let early = expiry::size(&group.state_dir(victim));
+    expiry::flood(group);
+    expiry::flood(group);
+    (1..3).for_each(|other| expiry::wait_for_base(&group.state_dir((victim + other) % 3), early));
+    group.serve(victim, &[]);
+    group.process(victim).wait_until_printed(IS_REPLACED);
+    group.kill(victim);
+    group.serve(victim, &[]);
+    expiry::wait_for_base(&group.state_dir(victim), early);
+}
+
 /// Causes a mishap, keeps it up until the clients that can have written again, and repairs it. A partition also cuts
 /// off `gateway`, whose process has the id `gateway_id`. A member that moves takes the `vacant` wire and leaves its own.
 fn inflict(
@@ -350,6 +392,8 @@ fn inflict(
             rotate_with_kills(group, victim, STEPS[step], &[victim]);
         }
         Mishap::KillAllInRotation(step) => rotate_with_kills(group, victim, STEPS[step], &[0, 1, 2]),
+        Mishap::KillAllInExpiry => kill_all_in_expiry(group, victim),
+        Mishap::KillInReplacement => kill_in_replacement(group, victim),
         Mishap::SwapAddresses => swap_with_next(group, victim),
         Mishap::StartBeforeNetwork => {
             (0..3).for_each(|member| group.kill(member));
@@ -439,6 +483,11 @@ fn a_history_under_kills_pauses_and_partitions_is_linearizable() {
         0,
         &[CutLeaderWithReaders, KillLeader, CutLeader, PauseLeader, CutLeaderWithReaders, KillAll],
     );
+}
+
+#[test]
+fn a_history_with_kills_while_entries_expire_is_linearizable() {
+    assert_linearizable(7, &[Mishap::KillAllInExpiry, Mishap::KillInReplacement, Mishap::KillLeader]);
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod damaged_digits;
 mod digits;
 mod driver_faults;
 mod early_ends;
+mod expiry;
 mod failures;
 mod files;
 mod fleet_screening;

@@ -25,8 +25,9 @@ use crate::{
 
 /// Files that are not copied directly: the backup holds their content in another form, or they belong to the
 /// running process or to this machine. Without the member key and the generations, a restored backup can stop no cluster.
-const EXCLUDED: [&str; 12] = [
+const EXCLUDED: [&str; 13] = [
     ledger::ARCHIVE_DIR,
+    ledger::FETCHED_DIR,
     DATABASE_FILE,
     HEAD_FILE,
     JOURNAL_FILE,

@@ -19,7 +19,9 @@ use ledger::{
 };
 use record::certificate::{CERTIFICATE_MAGIC, CertificateHead, read_head};
 use serde_json::json;
-use wire::{cosigned::Cosigned, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot};
+use wire::{
+    cosigned::Cosigned, expiry::ExpiredEntries, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot,
+};
 
 use super::ledger_view::{self, LedgerView};
 use crate::{
@@ -119,9 +121,18 @@ fn report_lines(found: &LedgerFindings, tree: Option<TreeRoot>, path: &Path) -> 
         let place = position.map_or_else(String::new, |position| format!(" in entry {position}"));
         lines.push(format!("key: changed{place} {change}"));
     }
+    if let Some(ExpiredEntries { base, until_ms, .. }) = found.expired {
+        lines.push(format!(
+            "not checked: {} entries before position {base} have expired, up to {}; the state there rests on the \
+             coordinator's signature",
+            base - found.kept_entries,
+            time(until_ms)
+        ));
+    }
     lines.extend(found.warnings().iter().map(|warning| format!("warning: {warning}")));
     if found.is_valid() {
-        lines.push("sound: everything is as it was written and signed".to_owned());
+        let subject = if found.expired.is_some() { "everything that is kept" } else { "everything" };
+        lines.push(format!("sound: {subject} is as it was written and signed"));
         return lines;
     }
     for fault in &found.faults {
@@ -165,7 +176,13 @@ fn write_all(
     out: &mut impl io::Write,
 ) -> Result<io::Result<(u64, usize)>, LedgerError> {
     let mut count = 0;
-    for found in reader.entries(..)? {
+    if let Some(expired) = reader.expired()? {
+        eprintln!("note: {}", LedgerError::Expired(expired));
+        if let Err(error) = writeln!(out, "{}", json!({ "expired": expired })) {
+            return Ok(Err(error));
+        }
+    }
+    for found in reader.entries(..)?.without_expired() {
         let (position, entry) = found?;
         if let Err(error) = writeln!(out, "{}", json!({ "position": position, "entry": entry })) {
             return Ok(Err(error));
@@ -218,7 +235,7 @@ fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<E
     let mut heads_to_compare = Vec::new();
     for text in [&arguments.old, &arguments.new] {
         if let Ok(size) = text.parse::<u64>() {
-            heads_to_compare.push((reader.root(size).map_err(CommandError::coordinator)?, BTreeSet::new()));
+            heads_to_compare.push((reader.root(size).map_err(not_compared)?, BTreeSet::new()));
             continue;
         }
         let CertificateHead { head: signed, cosigned, .. } = read_head_file(Path::new(text))?;
@@ -263,10 +280,12 @@ fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<E
             Err(LedgerError::Tree(error)) => {
                 return Ok(print_inconsistent(&format!("the ledger here is shorter than {text}: {error}")));
             }
+            // The other head may still show a fork. If it does not, the proof below fails.
+            Err(LedgerError::Expired(_)) => {}
             Err(error) => return Err(CommandError::coordinator(error)),
         }
     }
-    let path = reader.consistency(old.size, new.size).map_err(CommandError::coordinator)?;
+    let path = reader.consistency(old.size, new.size).map_err(not_compared)?;
     if new.check_consistency(&old, &path).is_err() {
         return Ok(print_inconsistent("the later head does not continue the earlier one"));
     }
@@ -279,6 +298,16 @@ fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<E
         path.nodes.len()
     );
     Ok(ExitCode::from(DONE))
+}
+
+fn not_compared(error: LedgerError) -> CommandError {
+    if error.is_expiry() {
+        CommandError::Unchecked(format!(
+            "{error}; an older head is neither confirmed nor refuted, so compare a later one"
+        ))
+    } else {
+        CommandError::coordinator(error)
+    }
 }
 
 fn print_inconsistent(reason: &str) -> ExitCode {

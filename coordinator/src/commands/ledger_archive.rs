@@ -58,7 +58,7 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
         println!("{}", serde_json::json!(archived));
     } else if archived.entries == 0 {
         println!(
-            "nothing to archive before {before}: entries move in blocks of 128, and those since the oldest open job stay"
+            "nothing to archive before {before}: entries move in blocks of 128, and those of open jobs stay"
         );
     } else {
         println!(

@@ -8,6 +8,7 @@ use ledger::{LedgerError, LedgerReader, Listing, describe, time};
 use record::ledger::Entry;
 use serde_json::json;
 use wire::{
+    expiry::ExpiredEntries,
     ids::JobId,
     message::{EntrySelection, JobMatch},
 };
@@ -19,6 +20,8 @@ use crate::{
     exit::{CommandError, DONE},
     server::state,
 };
+
+const NO_JOB: JobMatch = JobMatch::IdPrefix { count: 0, first: None };
 
 pub(super) async fn run(arguments: &LedgerShow) -> Result<ExitCode, CommandError> {
     let view = match ledger_view::open_stopped(&state::coordinator_dir(arguments.state.state_dir.as_deref()))
@@ -44,17 +47,18 @@ async fn show_running(arguments: &LedgerShow, client: &Client) -> Result<bool, C
     let Some(found) = client.find_in_ledger(arguments.job.clone().unwrap_or_default()).await? else {
         return Ok(false);
     };
-    let job = arguments.job.as_ref().map(|text| choose(text, found)).transpose()?;
+    let job = choose(arguments, found, client.health().await.ok().and_then(|health| health.expiry.expired))?;
     client.list_ledger(selection(arguments, job), |page| print(arguments, page)).await?;
     Ok(true)
 }
 
 fn show_stopped(arguments: &LedgerShow, reader: &LedgerReader) -> Result<(), CommandError> {
-    let job = arguments
+    let found = arguments
         .job
         .as_ref()
-        .map(|text| choose(text, reader.find_job(text).map_err(CommandError::coordinator)?))
-        .transpose()?;
+        .map_or(Ok(NO_JOB), |text| reader.find_job(text))
+        .map_err(CommandError::coordinator)?;
+    let job = choose(arguments, found, reader.expired().map_err(CommandError::coordinator)?)?;
     let mut listing =
         Listing::new(reader.clone(), selection(arguments, job)).map_err(CommandError::coordinator)?;
     while print(arguments, &listing.next_page().map_err(CommandError::coordinator)?) {}
@@ -71,8 +75,23 @@ fn selection(arguments: &LedgerShow, job: Option<JobId>) -> EntrySelection {
     }
 }
 
-fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {
-    JobId::from_hex(text).map_or_else(|| job_name::choose(text, found), Ok)
+/// Returns the job to show, if any, and says what the listing lacks.
+fn choose(
+    arguments: &LedgerShow,
+    found: JobMatch,
+    expired: Option<ExpiredEntries>,
+) -> Result<Option<JobId>, CommandError> {
+    let Some(text) = &arguments.job else {
+        if let Some(expired) = expired.filter(|expired| arguments.from < expired.base) {
+            eprintln!("note: {}", LedgerError::Expired(expired));
+        }
+        return Ok(None);
+    };
+    if let Some(remark) = expired.filter(|_| found == NO_JOB).and_then(|expired| expired.remark_on_job(text))
+    {
+        return Err(CommandError::Input(remark));
+    }
+    JobId::from_hex(text).map_or_else(|| job_name::choose(text, found), Ok).map(Some)
 }
 
 /// Prints a page and returns whether to continue.

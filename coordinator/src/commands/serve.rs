@@ -147,7 +147,12 @@ pub(super) fn settings(
         quarantines: !arguments.await_all_workers,
         ..Config::default()
     };
-    let options = ServerOptions { vote, keep_bytes: arguments.keep.0, remove_after: arguments.remove_after };
+    let options = ServerOptions {
+        vote,
+        keep_bytes: arguments.keep.0,
+        keep_ledger: arguments.keep_ledger,
+        remove_after: arguments.remove_after,
+    };
     let replace_after_ms = u64::try_from(arguments.replace_after.as_millis()).unwrap_or(u64::MAX);
     Ok(CoordinatorSettings {
         listen: arguments.listen,

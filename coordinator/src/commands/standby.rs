@@ -7,15 +7,20 @@ use cli::{Address, interrupted};
 use ledger::{DATABASE_FILE, Durability};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use transport::{Backoff, Connection, identity, state_lock};
+use transport::{Backoff, Connection, identity, state_lock, task};
 
 use crate::{
     arguments::Serve,
     client::{Client, Target},
     exit::{CommandError, DONE},
-    group::ledger_copier::LedgerCopier,
+    group::{
+        ledger_copier::{LedgerCopier, has_expired},
+        log_warnings,
+    },
     server::{
         ServeError,
+        acceptor::CoordinatorRole,
+        expiry::LedgerExpiry,
         local_ledger::{LocalLedger, StateLocation},
         state,
     },
@@ -55,6 +60,17 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
     let files = standby.copier.files().clone();
     let sources = || connection.borrow().iter().cloned().collect();
     let never = CancellationToken::new();
+    let expiry = LedgerExpiry {
+        ledger: standby.ledger.reader().clone(),
+        key: key.clone(),
+        own_limit: arguments.server.keep_ledger,
+        role: watch::channel(CoordinatorRole::default()).1,
+        health: watch::Sender::default(),
+        stop: CancellationToken::new(),
+    };
+    let _stops_expiry = expiry.stop.clone().drop_guard();
+    task::spawn(log_warnings(expiry.health.subscribe()));
+    task::spawn(expiry.run());
     tokio::select! {
         Err(error) = standby.follow(&target) => Err(error),
         () = Box::pin(files.run(Some(&sources), &never)) => Err(CommandError::Broken("the check of the files failed".to_owned())),
@@ -84,7 +100,8 @@ impl Standby {
             let failure = match self.follow_once(target, &mut backoff).await {
                 Err(error) if error.is_broken() => error,
                 Err(CommandError::Connect(error)) if error.is_temporary() => error.into(),
-                ended => return ended,
+                Err(error) => return Err(error),
+                Ok(()) => continue,
             };
             if self.is_current.replace(false) != Some(false) {
                 eprintln!(
@@ -97,11 +114,8 @@ impl Standby {
         }
     }
 
-    async fn follow_once(
-        &mut self,
-        target: &Target,
-        backoff: &mut Backoff,
-    ) -> Result<Infallible, CommandError> {
+    /// Succeeds only if it has replaced the copy, which must then be followed anew.
+    async fn follow_once(&mut self, target: &Target, backoff: &mut Backoff) -> Result<(), CommandError> {
         let client = Client::connect(target).await?;
         self.source.send_replace(Some(client.connection()));
         let copy = self.ledger.head().head.tree;
@@ -109,7 +123,10 @@ impl Standby {
             .follow_ledger(copy, &self.ledger.reader().awaited_outcomes().map_err(CommandError::coordinator)?)
             .await?;
         loop {
-            let segment = stream.next().await?;
+            let segment = match stream.next().await {
+                Err(error) if has_expired(&error) => return self.copier.replace(&client).await,
+                segment => segment?,
+            };
             let is_last = segment.is_last;
             self.copier.append_segment(segment, u64::MAX, &client).await?;
             backoff.reset();

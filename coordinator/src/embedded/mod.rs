@@ -147,7 +147,7 @@ impl EmbeddedCluster {
             awaits_all_workers: config.liar,
             ..Config::default()
         };
-        let options = ServerOptions { vote, keep_bytes: u64::MAX, remove_after: None };
+        let options = ServerOptions { vote, keep_bytes: u64::MAX, keep_ledger: None, remove_after: None };
         let server = server::start(&key, listener, &coordinator_dir, config.durability, options, &stop)?;
         let grant = Grant {
             role: Role::Worker,

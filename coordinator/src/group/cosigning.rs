@@ -3,15 +3,16 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use group::Group;
-use ledger::LedgerReader;
+use ledger::{LedgerError, LedgerReader};
 use tokio::{task::JoinSet, time::timeout};
 use tracing::{debug, warn};
 use transport::task;
 use wire::{
     cosigned::{Cosignature, Cosigned},
+    expiry::ExpiredEntries,
     group::{GroupRequest, GroupResponse},
     identity::SecretKey,
-    merkle::TreeRoot,
+    merkle::{MerkleError, TreeRoot},
 };
 
 use super::member_calls::{call, other_members};
@@ -24,6 +25,26 @@ const SIGN_TIMEOUT: Duration = Duration::from_millis(500);
 pub(super) async fn root(ledger: &LedgerReader, size: u64) -> Option<TreeRoot> {
     let ledger = ledger.clone();
     task::spawn_blocking(move || ledger.root(size)).await.ok()?.ok()
+}
+
+/// How another coordinator's tree stands to the local ledger.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum TreeComparison {
+    Prefix,
+    Differs,
+    /// The tree ends among the expired entries, so it may be either.
+    Expired(ExpiredEntries),
+}
+
+/// Returns `None` if the ledger cannot be read.
+pub(super) async fn compare(ledger: &LedgerReader, tree: TreeRoot) -> Option<TreeComparison> {
+    let ledger = ledger.clone();
+    match task::spawn_blocking(move || ledger.root(tree.size)).await.ok()? {
+        Ok(root) if root == tree => Some(TreeComparison::Prefix),
+        Ok(_) | Err(LedgerError::Tree(MerkleError::Size { .. })) => Some(TreeComparison::Differs),
+        Err(LedgerError::Expired(expired)) => Some(TreeComparison::Expired(expired)),
+        Err(_) => None,
+    }
 }
 
 /// Returns the member numbers of all voters.
@@ -52,7 +73,11 @@ pub(super) async fn sign(
     if disk.sync().await.is_err() {
         return refused("the disk here has failed");
     }
-    if root(disk.reader(), tree.size).await != Some(tree) {
+    let comparison = compare(disk.reader(), tree).await;
+    if let Some(TreeComparison::Expired(_)) = comparison {
+        return refused("those entries have expired here");
+    }
+    if comparison != Some(TreeComparison::Prefix) {
         warn!(
             size = tree.size,
             "a member asks to sign a root that differs from this ledger: that member or its disk is faulty"

@@ -16,13 +16,13 @@ use transport::{
 };
 use wire::{
     group::{GroupRequest, GroupResponse},
+    head::Head,
     identity::SecretKey,
-    merkle::TreeRoot,
     message::{Hello, Introduction, Welcome},
     token::{Credential, Token},
 };
 
-use super::{hints, member_calls, membership::Membership, rotation};
+use super::{hints, ledger_copier::has_expired, member_calls, membership::Membership, rotation};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
@@ -57,11 +57,23 @@ pub async fn join_with_retries(
     }
 }
 
-/// Returns the tree of the last head that is stored in `state_dir`.
-pub(super) fn acknowledged_tree(state_dir: &Path) -> Result<TreeRoot, CommandError> {
+/// Returns the last head that is stored in `state_dir`.
+pub(super) fn stored_head(state_dir: &Path) -> Result<Head, CommandError> {
     let head = acknowledged_head(state_dir).map_err(CommandError::coordinator)?;
     let head = head.ok_or_else(|| CommandError::Unchecked(format!("{HEAD_FILE} is missing or damaged")))?;
-    Ok(head.head.tree)
+    Ok(head.head)
+}
+
+/// Checks that the leader's ledger continues the copy with this head, or that all entries of the copy have expired.
+async fn check_continued(client: &Client, head: Head) -> Result<(), CommandError> {
+    match client.follow_ledger(head.tree, &[]).await?.next().await {
+        Err(error) if has_expired(&error) => {}
+        segment => return segment.map(drop),
+    }
+    if client.health().await?.expiry.expired.is_some_and(|expired| expired.supersedes(head.at_ms)) {
+        return Ok(());
+    }
+    Err(CommandError::refused("the ledger here has entries that the leader never had".to_owned()))
 }
 
 /// Checks that the copy in `state_dir` is not needed: the leader at `target` does not list `member`, and its ledger
@@ -70,10 +82,10 @@ pub(super) fn acknowledged_tree(state_dir: &Path) -> Result<TreeRoot, CommandErr
 /// # Errors
 /// Fails if the copy is needed, or if that cannot be found out.
 pub async fn check_dispensable(state_dir: &Path, member: u64, target: &Target) -> Result<(), CommandError> {
-    let tree = acknowledged_tree(state_dir)?;
+    let head = stored_head(state_dir)?;
     let asked = async {
         let client = Client::connect(target).await?;
-        client.follow_ledger(tree, &[]).await?.next().await?;
+        check_continued(&client, head).await?;
         let is_listed = client.members().await?.iter().any(|listed| listed.number == member);
         client.close().await;
         if is_listed {
@@ -158,6 +170,9 @@ pub async fn join(
         file.sync_all().map_err(failed("write in"))?;
         fs::rename(temp_path, database).map_err(failed("write in"))?;
         restore_head(state_dir).map_err(CommandError::coordinator)?;
+    } else if client.health().await.is_ok_and(|health| health.expiry.expired.is_some()) {
+        // The leader admits a copy that it cannot compare.
+        check_continued(&client, stored_head(state_dir)?).await?;
     }
     client.close().await;
     Ok(())

@@ -1,22 +1,28 @@
 //! Keeps a copy of a coordinator's state up to date, for a standby backup or a lagging member.
 //!
 //! The files that an entry refers to are stored before the entry. If the source is lost at any moment, the
-//! copy is therefore a state that the source could have left after a crash.
+//! copy is therefore a state that the source could have left after a crash. If the entries that the copy lacks have
+//! expired at the source, the copy is replaced as a whole.
 
 use std::{
+    fs::{self, File},
+    io::Write,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use ledger::{LedgerBatch, ShortOutcome};
+use ledger::{CheckedCopy, DATABASE_FILE, FETCHED_DIR, LedgerBatch, LedgerError, ShortOutcome};
 use record::{
-    ledger::{Entry, Record},
+    ledger::{Entry, Record, Submitted},
     segment::LedgerSegment,
 };
 use tokio::time::timeout;
 use tracing::{debug, warn};
-use transport::Backoff;
-use wire::{message::BlobName, refusal::Refusal};
+use transport::{Backoff, task};
+use wire::{
+    message::BlobName,
+    refusal::{Refusal, RefusalCode},
+};
 
 use crate::{
     client::{Client, Target},
@@ -29,6 +35,11 @@ use crate::{
 
 /// How long the source may take to send the next segment.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Returns whether a source cannot continue a copy, because the entries at its end have expired.
+pub(crate) fn has_expired(error: &CommandError) -> bool {
+    matches!(error, CommandError::Refused(Refusal { code: RefusalCode::Removed, .. }))
+}
 
 /// Appends the entries and files of a source coordinator to a local copy.
 pub struct LedgerCopier {
@@ -111,9 +122,13 @@ impl LedgerCopier {
             .await?;
         loop {
             let segment = timeout(STALL_TIMEOUT, stream.next()).await;
-            let segment = segment.map_err(|_| {
-                CommandError::Broken("the coordinator stopped sending its ledger".to_owned())
-            })??;
+            let segment = segment
+                .map_err(|_| CommandError::Broken("the coordinator stopped sending its ledger".to_owned()))?;
+            if segment.as_ref().is_err_and(has_expired) {
+                self.replace(&client).await?;
+                break;
+            }
+            let segment = segment?;
             let is_last = segment.is_last;
             self.append_segment(segment, until, &client).await?;
             // This source is exhausted, but another one may have more entries.
@@ -122,6 +137,56 @@ impl LedgerCopier {
             }
         }
         client.close().await;
+        Ok(())
+    }
+
+    /// Replaces the copy with all that the source has kept.
+    ///
+    /// # Errors
+    /// Fails if the connection breaks, a disk write fails, or the copy has gone on alone.
+    pub async fn replace(&self, client: &Client) -> Result<(), CommandError> {
+        warn!(
+            entries = self.size(),
+            "the entries that this ledger lacks have expired; fetching what is kept in its place"
+        );
+        let folder = self.state_dir.join(FETCHED_DIR);
+        let replaced = Box::pin(self.replace_through(&folder, client)).await;
+        // The next attempt overwrites what a failure leaves.
+        let _ = fs::remove_dir_all(&folder);
+        replaced
+    }
+
+    async fn replace_through(&self, folder: &Path, client: &Client) -> Result<(), CommandError> {
+        let failed = |source| CommandError::File { action: "write in", path: folder.to_owned(), source };
+        fs::create_dir_all(folder).map_err(failed)?;
+        let mut file = File::create(folder.join(DATABASE_FILE)).map_err(failed)?;
+        client.ledger(|chunk| file.write_all(chunk).map_err(failed)).await?;
+        drop(file);
+        let folder = folder.to_owned();
+        let local = self.disk.reader().clone();
+        let checked = task::spawn_blocking(move || CheckedCopy::open(&folder, &local)).await;
+        let copy = match checked.map_err(CommandError::coordinator)? {
+            Err(error @ LedgerError::NotSuperseded { .. }) => return Err(CommandError::coordinator(error)),
+            // Another coordinator may have a good copy.
+            copy => copy.map_err(|error| CommandError::refused(error.to_string()))?,
+        };
+        let fetched = copy.reader();
+        let needed: Vec<BlobName> =
+            fetched.needed_files().map_err(CommandError::coordinator)?.iter().collect();
+        for file in needed {
+            self.keep(file, client).await?;
+        }
+        for position in fetched.open_jobs().map_err(CommandError::coordinator)?.into_values() {
+            self.keep_pieces(&fetched.submission_at(position).map_err(CommandError::coordinator)?, client)
+                .await?;
+        }
+        self.disk.replace(copy).await.map(drop).map_err(CommandError::coordinator)
+    }
+
+    async fn keep_pieces(&self, submitted: &Submitted, client: &Client) -> Result<(), CommandError> {
+        for piece in self.disk.reader().pieces_of(submitted).unwrap_or_default() {
+            self.keep(BlobName::AttachedFile(piece), client).await?;
+        }
         Ok(())
     }
 
@@ -153,9 +218,7 @@ impl LedgerCopier {
                 Record::Submitted(submitted) => {
                     let Some(file) = submitted.file else { continue };
                     self.keep(BlobName::AttachedFile(file), client).await?;
-                    for piece in self.disk.reader().pieces_of(submitted).unwrap_or_default() {
-                        self.keep(BlobName::AttachedFile(piece), client).await?;
-                    }
+                    self.keep_pieces(submitted, client).await?;
                 }
                 Record::Forgotten { job, .. } => forget.push(*job),
                 _ => {}

@@ -42,6 +42,7 @@ use crate::{
         ServeError, Server, ServerFailure, ServerOptions,
         acceptor::{Acceptor, CoordinatorRole},
         core::RestoreError,
+        expiry::LedgerExpiry,
         follower,
         leader::Leader,
         local_ledger::{LocalLedger, StateLocation},
@@ -160,6 +161,15 @@ pub(super) fn start(
     }
     config.roster.sign_again(&config.key, ledger::unix_now_ms());
     let wildcard = config.finds_address.then_some(address);
+    let expiry = LedgerExpiry {
+        ledger: services.disk.reader().clone(),
+        key: config.key.clone(),
+        own_limit: config.options.keep_ledger,
+        role: published.clone(),
+        health: members.health.clone(),
+        // A superseded member keeps its entries for the owner to read.
+        stop: services.stop.clone(),
+    };
     let (failure, failed) = oneshot::channel();
     match membership {
         // Start the leader synchronously, so that errors in the state surface before the coordinator reports
@@ -185,6 +195,7 @@ pub(super) fn start(
         }
     }
     tasks.spawn(task::boxed(comparing));
+    tasks.spawn(task::boxed(expiry.run()));
     let monitored = Arc::clone(&members);
     let monitor = stop.clone().run_until_cancelled_owned(async move {
         tokio::join!(monitor::run(&monitored, &state_dir), relocation::run(&monitored, &state_dir, wildcard));

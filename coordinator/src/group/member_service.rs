@@ -216,6 +216,10 @@ impl MemberService {
                 let source = standby::StandbySource { ledger, outcomes, progress: self.disk.progress() };
                 return standby::follow(&mut stream, copy, awaited_bytes, connection, source).await;
             }
+            Opening::Request(Request::Health) if is_member => {
+                stream.writer.feed(&wire::message::Response::Health(self.health().into())).await?;
+                return Ok(stream.writer.finish().await?);
+            }
             Opening::Request(Request::Ledger) if is_member => {
                 return client_link::send_ledger(&mut stream, self.disk.reader()).await;
             }
@@ -301,9 +305,11 @@ impl MemberService {
     }
 
     /// Returns whether a joining member's ledger is a prefix of the local one. It is not if that member has run
-    /// standalone since copying it.
+    /// standalone since copying it. One that ends among the expired entries will be replaced.
     async fn has_prefix(&self, ledger: TreeRoot) -> bool {
-        cosigning::root(self.disk.reader(), ledger.size).await == Some(ledger)
+        cosigning::compare(self.disk.reader(), ledger)
+            .await
+            .is_some_and(|found| found != cosigning::TreeComparison::Differs)
     }
 
     /// Adds a member that already has a copy of the ledger.

@@ -193,7 +193,7 @@ async fn oldest_question_ms(service: &MemberService) -> Option<u64> {
     age_ms.await.ok()?
 }
 
-async fn log_warnings(mut health: watch::Receiver<Health>) {
+pub(crate) async fn log_warnings(mut health: watch::Receiver<Health>) {
     let mut logged = BTreeMap::new();
     while health.changed().await.is_ok() {
         let current = health.borrow_and_update().warnings();

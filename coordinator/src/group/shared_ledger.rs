@@ -6,7 +6,10 @@
 
 use bytes::Bytes;
 use group::StateFailure;
-use ledger::change::{ChangeError, decode_next};
+use ledger::{
+    LedgerError,
+    change::{ChangeError, decode_next},
+};
 use tracing::info;
 use transport::task::BoxFuture;
 use wire::{codec, merkle::TreeRoot};
@@ -95,8 +98,13 @@ impl group::ReplicatedState for SharedLedger {
             info!(from = local.size, to = until.size, "fetching the missing entries of the ledger");
             let copier = LedgerCopier::new(&self.state_dir, self.disk.clone());
             copier.copy_until(&self.target, sources, until.size).await?;
-            let root = self.disk.reader().root(until.size)?;
-            if root == until { Ok(()) } else { Err(DivergedLedger.into()) }
+            match self.disk.reader().root(until.size) {
+                // The group has moved on since this snapshot. Each later change is compared with the ledger.
+                Err(LedgerError::Expired(_)) => Ok(()),
+                Ok(root) if root == until => Ok(()),
+                Ok(_) => Err(DivergedLedger.into()),
+                Err(error) => Err(error.into()),
+            }
         })
     }
 }

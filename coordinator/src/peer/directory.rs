@@ -244,6 +244,8 @@ fn delete_coordinator_files(state_dir: &Path) -> io::Result<()> {
             || name.starts_with(&unfinished_key)
             || name.strip_prefix('.') == Some(DATABASE_FILE)
     })?;
+    // Only an interrupted fetch leaves this folder.
+    let _ = fs::remove_dir_all(state_dir.join(ledger::FETCHED_DIR));
     let is_blob = |name: &str| {
         let is_digest = name.len() == DIGEST_DIGITS && name.bytes().all(|byte| byte.is_ascii_hexdigit());
         is_digest || name.len() == TEMPORARY_NAME_BYTES && name.starts_with(TEMPORARY_PREFIX)

@@ -134,7 +134,9 @@ pub(crate) async fn serve(
         let answer = task::boxed(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => {
-                    match handle_request(&mut stream, request, &connection, &long_streams, &shared).await {
+                    let handled =
+                        handle_request(&mut stream, request, &connection, &long_streams, &shared).await;
+                    match handled.map_err(|error| name_expiry(error, &shared)) {
                         Err(ClientRequestError::Refused(refusal)) => {
                             finish(&mut stream, &refusal.to_response(reads_codes)).await
                         }
@@ -167,6 +169,24 @@ pub(crate) async fn serve(
                 _ = async { stop.cancelled().await; watched.closed().await } => {}
             }
         }));
+    }
+}
+
+/// Makes sure that the client is told of an expiry, and not of an absent job or a broken stream.
+fn name_expiry(error: ClientRequestError, shared: &ServerContext) -> ClientRequestError {
+    match error {
+        ClientRequestError::Ledger(error)
+        | ClientRequestError::Certificate(CertificateError::Ledger(error))
+            if error.is_expiry() =>
+        {
+            RequestRefusal::Ledger(error).into()
+        }
+        ClientRequestError::Refused(RequestRefusal::UnknownJob(job)) => {
+            let expired = shared.group.as_ref().and_then(|group| group.health().expiry.expired);
+            let remark = expired.and_then(|expired| expired.remark_on_job(&job.to_string()));
+            remark.map_or(error, |remark| RequestRefusal::JobMayHaveExpired(remark).into())
+        }
+        error => error,
     }
 }
 

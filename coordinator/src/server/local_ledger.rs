@@ -7,8 +7,8 @@ use std::{
 
 use journal::{Journal, JournalOp};
 use ledger::{
-    BatchRefused, CommitProgress, Committer, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader,
-    LedgerWriter,
+    BatchRefused, CheckedCopy, CommitProgress, Committer, Durability, Ledger, LedgerBatch, LedgerError,
+    LedgerReader, LedgerWriter,
 };
 use tokio::sync::watch;
 use wire::{head::SignedHead, identity::SecretKey};
@@ -108,6 +108,20 @@ impl LocalLedger {
     /// Returns the error that stopped the ledger.
     pub async fn write(&self, batch: LedgerBatch) -> Result<SignedHead, Arc<LedgerError>> {
         self.wait_written(self.enqueue(batch).await?).await
+    }
+
+    /// Replaces the ledger with a copy. No batch may be waiting.
+    ///
+    /// # Errors
+    /// Returns the error that stopped the ledger.
+    pub async fn replace(&self, copy: CheckedCopy) -> Result<SignedHead, Arc<LedgerError>> {
+        let queued = self
+            .writer
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .as_mut()
+            .and_then(|writer| writer.try_replace(copy).ok());
+        self.wait_written(queued.ok_or_else(|| self.stop_error())?).await
     }
 
     /// Waits until all written batches are durable, and returns the head.

@@ -8,10 +8,12 @@ mod conclusions;
 pub mod core;
 mod delisting;
 mod eviction;
+pub(crate) mod expiry;
 pub mod files;
 pub mod follower;
 pub(crate) mod history;
 pub mod leader;
+pub mod ledger_limit;
 pub mod local_ledger;
 pub mod long_tasks;
 pub mod member_group;
@@ -34,7 +36,7 @@ use std::{
     time::Duration,
 };
 
-use ledger::{CommitProgress, Committer, Durability, LedgerError, LedgerReader};
+use ledger::{CommitProgress, Committer, Durability, LedgerError, LedgerLimit, LedgerReader};
 use record::verdict::TaskCertificate;
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -275,6 +277,8 @@ pub struct ServerOptions {
     pub vote: Config,
     /// The disk budget for results. Above it, the oldest results are evicted.
     pub keep_bytes: u64,
+    /// The limit on the ledger, unless the cluster has agreed on another. Without either, no entry expires.
+    pub keep_ledger: Option<LedgerLimit>,
     /// How long a worker may be gone before it leaves the list. `None` keeps all listed.
     pub remove_after: Option<Duration>,
 }

@@ -19,6 +19,8 @@ use wire::{
     refusal::{Refusal, RefusalCode},
 };
 
+use super::ledger_limit::InvalidLimit;
+
 const ROOM_REMEDY: &str =
     "wait for one of these jobs to end, or abandon one; `coordinator status` names their owners";
 const PIECES_OPEN_GIB: u64 = (PIECES_OPEN.shared as u64 * PIECE_BYTES_MAX as u64) >> 30;
@@ -80,6 +82,8 @@ pub enum RequestRefusal {
     // Jobs and their results.
     #[error("job {0} is not known here; `coordinator status` lists the known jobs")]
     UnknownJob(JobId),
+    #[error("{0}")]
+    JobMayHaveExpired(String),
     #[error("job {job} is another client's: only its submitter or the operator may {action}")]
     NotSubmitter { job: JobId, action: &'static str },
     #[error("job {0} has no runs, because it has no program; its answers are in value.txt")]
@@ -115,6 +119,11 @@ pub enum RequestRefusal {
          no coordinator on the copy while this one is running"
     )]
     DivergedCopy,
+    /// Only an earlier version shows this. A current one fetches what is kept.
+    #[error(
+        "that copy ends too early to be continued: {0}; install this coordinator's version beside the copy"
+    )]
+    CopyExpired(LedgerError),
 
     // Nodes.
     #[error(transparent)]
@@ -143,12 +152,15 @@ pub enum RequestRefusal {
     )]
     OperatorSetting { key: String },
     #[error(
-        "the cluster has no setting `{key}`; it has `{keep}`, and the settings of `share`, `pause` and `drain`",
-        keep = ClusterSetting::Keep.key()
+        "the cluster has no setting `{key}`; it has `{keep}`, `{keep_ledger}`, and the settings of `share`, `pause` and `drain`",
+        keep = ClusterSetting::Keep.key(),
+        keep_ledger = ClusterSetting::KeepLedger.key()
     )]
     UnknownSetting { key: String },
     #[error("`{key}` must be a size limit for the results: {source}")]
     NoSize { key: String, source: NotAByteSize },
+    #[error("`{key}` must be a size limit for the ledger: {source}")]
+    NoLedgerLimit { key: String, source: InvalidLimit },
     #[error("`{key}` must be an integer from 1 to {SHARE_MAX}")]
     NoShare { key: String },
     #[error("`{key}` must be `{ON}` or empty")]
@@ -229,6 +241,7 @@ impl RequestRefusal {
             | Self::NoProgram(_)
             | Self::UnknownSetting { .. }
             | Self::NoSize { .. }
+            | Self::NoLedgerLimit { .. }
             | Self::NoShare { .. }
             | Self::NoLock
             | Self::Participation(
@@ -247,7 +260,15 @@ impl RequestRefusal {
             | Self::Participation(ParticipationError::NotSharded(_))
             | Self::Vote(Rejected::UnknownWorker(_)) => RefusalCode::NotFound,
             Self::NoResultYet(_) | Self::NoValueYet(_) => RefusalCode::NotFinished,
-            Self::ValueRemoved { .. } | Self::FileRemoved { .. } => RefusalCode::Removed,
+            Self::ValueRemoved { .. }
+            | Self::FileRemoved { .. }
+            | Self::JobMayHaveExpired(_)
+            | Self::CopyExpired(_) => RefusalCode::Removed,
+            Self::Ledger(error) if error.is_expiry() => RefusalCode::Removed,
+            Self::DefinitionUnreadable { source, .. } if source.is_expiry() => RefusalCode::Removed,
+            Self::NoCertificate { source, .. } if matches!(&**source, CertificateError::Ledger(error) if error.is_expiry()) => {
+                RefusalCode::Removed
+            }
             Self::Proposal(ProposalError::NoValue { .. }) => RefusalCode::NoValue,
             Self::Proposal(ProposalError::Version { .. }) => RefusalCode::VersionMismatch,
             Self::Proposal(ProposalError::Sharded { .. }) | Self::NoShard => RefusalCode::NotOwner,

@@ -123,7 +123,12 @@ async fn figures_of_a_start_after_many_verdicts() {
     drop(ledger);
     for label in ["the first time", "again", "once more"] {
         let stop = CancellationToken::new();
-        let options = ServerOptions { vote: Config::default(), keep_bytes: u64::MAX, remove_after: None };
+        let options = ServerOptions {
+            vote: Config::default(),
+            keep_bytes: u64::MAX,
+            keep_ledger: None,
+            remove_after: None,
+        };
         let listen = (Ipv4Addr::LOCALHOST, 0).into();
         let listener = Listener::bind(&key(), listen, ListenerConfig::default()).expect("a free port");
         let start = Instant::now();

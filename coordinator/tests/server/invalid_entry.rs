@@ -35,7 +35,12 @@ async fn a_leader_neither_writes_an_invalid_entry_nor_answers_after_it() {
     let key = key();
     let location = StateLocation { key: &key, state_dir: folder.path(), durability: Durability::Synced };
     let disk = LocalLedger::open(location).expect("a fresh folder");
-    let options = ServerOptions { vote: vote::Config::default(), keep_bytes: u64::MAX, remove_after: None };
+    let options = ServerOptions {
+        vote: vote::Config::default(),
+        keep_bytes: u64::MAX,
+        keep_ledger: None,
+        remove_after: None,
+    };
     let leader = Leader::begin(location, options, None, &CancellationToken::new(), Box::new(disk.clone()));
     let leader = leader.expect("an empty ledger");
     let events = leader.shared.events.clone();

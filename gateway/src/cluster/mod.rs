@@ -271,10 +271,17 @@ impl ClusterHandle {
         }
         let jobs = reader.jobs().await?;
         let named = jobs.iter().filter(|job| job.name == text).min_by_key(|job| job.age_ms);
-        match named {
-            Some(job) => Ok(job.clone()),
-            None => unique_match(text, jobs.iter().filter(|job| job.job.to_string().starts_with(text))),
+        if let Some(job) = named {
+            return Ok(job.clone());
         }
+        let by_id: Vec<&JobStatus> =
+            jobs.iter().filter(|job| job.job.to_string().starts_with(text)).collect();
+        if by_id.is_empty()
+            && let Some(remark) = client::job_name::expiry_remark(&reader, text).await
+        {
+            return Err(ApiError::new(StatusCode::GONE, remark).with_code(RefusalCode::Removed));
+        }
+        unique_match(text, by_id.into_iter())
     }
 
     /// Like `job`, for a caller that needs only the id.

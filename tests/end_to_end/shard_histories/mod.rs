@@ -13,11 +13,13 @@ use quorate_tests::{
     group::CoordinatorGroup,
     process::{Process, succeeds, until},
 };
+use record::ledger::Entry;
 use serde_json::Value;
 use vote::rng::ScheduleRng;
 
 use self::checker::LedgerHistory;
 use crate::{
+    expiry::{self, LIMIT_KEY},
     gateway::Gateway,
     values::{gateway_of, python},
 };
@@ -45,10 +47,12 @@ enum Mishap {
     /// The leader and a holder reach only each other.
     CutLeaderWithHolder,
     KillAll,
+    /// The leader is away while most entries expire on the others, which are killed meanwhile.
+    ExpireWithoutLeader,
 }
 
 impl Mishap {
-    const ALL: [Self; 12] = [
+    const ALL: [Self; 13] = [
         Self::KillOwner,
         Self::PauseOwner,
         Self::CutOwner,
@@ -61,6 +65,7 @@ impl Mishap {
         Self::CutLeader,
         Self::CutLeaderWithHolder,
         Self::KillAll,
+        Self::ExpireWithoutLeader,
     ];
 }
 
@@ -76,14 +81,22 @@ struct World {
     contenders: Vec<Process>,
     gateways: [Gateway; 2],
     group: CoordinatorGroup,
+    /// The ledger as far as it was read, with the entries that have expired since.
+    entries: Vec<Entry>,
 }
 
 impl World {
     fn start() -> Self {
         let group = CoordinatorGroup::start_over_slow_wires(3);
         let gateways = [gateway_of(&group), gateway_of(&group)];
-        let mut world =
-            Self { owners: Vec::new(), owners_started: 0, contenders: Vec::new(), gateways, group };
+        let mut world = Self {
+            owners: Vec::new(),
+            owners_started: 0,
+            contenders: Vec::new(),
+            gateways,
+            group,
+            entries: Vec::new(),
+        };
         world.start_owner(0, FIRST_OWNERS_TTL_S);
         world.wait_for_writes();
         world.start_owner(0, TTL_S);
@@ -179,6 +192,7 @@ impl World {
                 self.wait_for_writes();
                 self.group.process(leader).resume();
             }
+            Mishap::ExpireWithoutLeader => self.expire_without_leader(),
             Mishap::KillAll => {
                 (0..3).for_each(|member| self.group.kill(member));
                 (0..3).for_each(|member| self.group.serve(member, &[]));
@@ -186,6 +200,39 @@ impl World {
         }
         self.wait_for_writes();
         self.wait_for_next_holder();
+    }
+
+    fn read_ledger(&mut self) {
+        let from = self.entries.len().to_string();
+        let listing =
+            self.group.run_on_member(self.group.leader(), &["ledger", "show", "--json", "--from", &from]);
+        for line in succeeds(&listing).lines() {
+            let mut line: Value = serde_json::from_str(line).expect("a line of JSON");
+            assert_eq!(line["position"], self.entries.len(), "an entry has expired unseen");
+            self.entries.push(serde_json::from_value(line["entry"].take()).expect("an entry"));
+        }
+    }
+
+    fn expire_without_leader(&mut self) {
+        let set_limit = |group: &CoordinatorGroup, limit| {
+            until(|| group.run_client(&["propose", LIMIT_KEY, limit]), |output| output.status.success());
+        };
+        let absent = self.group.leader();
+        self.group.kill(absent);
+        let early = expiry::size(&self.group.state_dir(absent));
+        expiry::flood(&self.group);
+        expiry::flood(&self.group);
+        self.read_ledger();
+        // This keeps the entries that arrive until the limit is lifted.
+        set_limit(&self.group, "8MB");
+        for member in [1, 2].map(|other| (absent + other) % 3) {
+            self.group.kill(member);
+            self.group.serve(member, &[]);
+            expiry::wait_for_base(&self.group.state_dir(member), early);
+        }
+        set_limit(&self.group, "");
+        self.group.serve(absent, &[]);
+        expiry::wait_for_base(&self.group.state_dir(absent), early);
     }
 
     fn leader_id(&mut self) -> u32 {
@@ -257,14 +304,9 @@ impl World {
             owner.process.wait_for("stopped");
         }
         self.contenders.clear();
-        let leader = self.group.leader();
-        let _ = self.group.verified(leader);
-        let listing = succeeds(&self.group.run_on_member(leader, &["ledger", "show", "--json"]));
-        let entry = |line: &str| {
-            let mut line: Value = serde_json::from_str(line).expect("a line of JSON");
-            serde_json::from_value(line["entry"].take()).expect("an entry")
-        };
-        let history = LedgerHistory::check(listing.lines().map(entry), KEYS);
+        let _ = self.group.verified(self.group.leader());
+        self.read_ledger();
+        let history = LedgerHistory::check(self.entries.drain(..), KEYS);
         assert!(history.check_fates(&self.read("writes.log")) > 0, "no write of an old epoch was tried");
         history.check_holders(&self.holders());
         let deaths =
@@ -299,6 +341,11 @@ fn each_key_has_one_owner_under_kills_pauses_and_partitions() {
 fn a_lock_has_one_holder_under_kills_pauses_and_partitions() {
     use Mishap::{CutHolder, CutLeaderWithHolder, KillAll, KillHolder, PauseHolder};
     assert_consistent(&[KillHolder, CutLeaderWithHolder, PauseHolder, CutHolder, KillAll]);
+}
+
+#[test]
+fn keys_and_locks_have_one_owner_while_entries_expire() {
+    assert_consistent(&[Mishap::ExpireWithoutLeader, Mishap::KillLeader, Mishap::KillHolder]);
 }
 
 #[test]

@@ -31,6 +31,8 @@ pub(crate) enum AskFailure {
     Unsupported,
     #[error("it cannot read its ledger")]
     Refused,
+    #[error("the entries to compare have expired there")]
+    Expired(wire::expiry::ExpiredEntries),
 }
 
 /// A connection on which the other side has proven this node's cluster key, or a successor of it.
@@ -112,6 +114,7 @@ impl AskedCoordinator {
     pub(crate) async fn holds(&self, request: GenerationRequest) -> Result<bool, AskFailure> {
         match self.ask(request).await? {
             GenerationResponse::Holds(holds) => Ok(holds),
+            GenerationResponse::Expired(expired) => Err(AskFailure::Expired(expired)),
             _ => Err(AskFailure::Refused),
         }
     }

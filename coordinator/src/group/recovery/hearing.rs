@@ -73,10 +73,10 @@ impl GenerationKeeper {
                     objection != Some(VoidReason::Removed) || knows_members && self.leads().await;
                 GenerationResponse::Objection(objection.filter(|_| is_certain))
             }
-            GenerationRequest::Continues(tree) => GenerationResponse::Holds(
-                tree.size <= disk.head().head.tree.size
-                    && cosigning::root(disk.reader(), tree.size).await? == tree,
-            ),
+            GenerationRequest::Continues(tree) => match cosigning::compare(disk.reader(), tree).await? {
+                cosigning::TreeComparison::Expired(expired) => GenerationResponse::Expired(expired),
+                found => GenerationResponse::Holds(found == cosigning::TreeComparison::Prefix),
+            },
             GenerationRequest::IsRevoked(member) => {
                 GenerationResponse::Holds(self.records().await?.is_revoked(member))
             }
@@ -271,14 +271,20 @@ impl GenerationKeeper {
         let applied = disk.head().head.tree.size;
         let logged = task::spawn_blocking(move || trees_in_log(&disk)).await.ok()?;
         let size = logged.last().map_or(applied, |tree| tree.size);
-        let continues = |tree| leader.holds(GenerationRequest::Continues(tree));
+        // Entries that cannot be compared any more count as lacking, so that the owner decides about them.
+        let continues = |tree| async move {
+            match leader.holds(GenerationRequest::Continues(tree)).await {
+                Err(AskFailure::Expired(_)) => Ok(false),
+                answer => answer,
+            }
+        };
         for tree in logged.into_iter().rev() {
             if continues(tree).await.ok()? {
                 return Some(KeptEntries { from: tree.size, count: size - tree.size });
             }
         }
         // The search starts at the end, because old entries may be in an archive that is not at hand.
-        let mut shared = 0;
+        let mut shared = self.context.disk.reader().expired().ok()?.map_or(0, |expired| expired.base);
         let mut unshared = applied + 1;
         let mut step = 1_u64;
         while shared + 1 < unshared {

@@ -61,12 +61,12 @@ pub(crate) async fn check_leave(state_dir: &Path, member: u64, target: &Target) 
                 return joining::check_dispensable(state_dir, member, target).await;
             }
             // This peer's cluster key is retired, so it cannot ask as the owner.
-            let continues = GenerationRequest::Continues(joining::acknowledged_tree(state_dir)?);
-            if leader.holds(continues).await.map_err(broken)? {
-                Ok(())
-            } else {
-                refused("the leader's ledger does not continue this copy")
-            }
+            let head = joining::stored_head(state_dir)?;
+            let is_continued = match leader.holds(GenerationRequest::Continues(head.tree)).await {
+                Err(AskFailure::Expired(expired)) => expired.supersedes(head.at_ms),
+                answer => answer.map_err(broken)?,
+            };
+            if is_continued { Ok(()) } else { refused("the leader's ledger does not continue this copy") }
         }
         Some(successor) if successor.lineage == lineage && stored.may_give_up_ledger() => Ok(()),
         Some(_) => refused("it waits for `coordinator recover --acknowledge`"),

@@ -5,9 +5,9 @@
 
 pub(super) mod history;
 
-use std::{ops::Range, pin::pin};
+use std::{ops::Range, pin::pin, time::Duration};
 
-use ledger::LedgerReader;
+use ledger::{LedgerError, LedgerReader};
 use record::{
     agreed::{ChangeCursor, ChangePage, Proposal, ProposalError},
     ledger::{Entry, Record},
@@ -23,6 +23,9 @@ use crate::server::{core::Requester, refusal::RequestRefusal};
 
 /// The number of entries that are read in one transaction. Their values take at most 16 MiB.
 const SCANNED_ENTRIES_MAX: u64 = 1024;
+
+/// How often a history without changes moves on to the end of the ledger, so that its position does not expire.
+const IDLE_PERIOD: Duration = Duration::from_secs(1);
 
 /// Sets or deletes a value.
 pub(super) async fn propose(
@@ -76,7 +79,6 @@ pub(super) async fn send_changes(
     shared: &ServerContext,
 ) -> Result<Response, ClientRequestError> {
     confirm_current(shared).await?;
-    stream.writer.feed(&Response::Subscribed).await?;
     ChangeSender::new(stream, prefix, scope, shared).run().await
 }
 
@@ -87,6 +89,7 @@ struct ChangeSender<'s> {
     scope: ChangeScope,
     cursor: ChangeCursor,
     knows_deletions: bool,
+    is_first_page: bool,
 }
 
 impl<'s> ChangeSender<'s> {
@@ -98,7 +101,7 @@ impl<'s> ChangeSender<'s> {
                 ChangeCursor { prefix, position: from, deletions_from: Some(from) }
             }
         };
-        Self { stream, shared, scope, cursor, knows_deletions: true }
+        Self { stream, shared, scope, cursor, knows_deletions: true, is_first_page: true }
     }
 
     async fn run(mut self) -> Result<Response, ClientRequestError> {
@@ -113,6 +116,7 @@ impl<'s> ChangeSender<'s> {
             self.stream.writer.flush().await?;
             tokio::select! {
                 update = commits.changed() => update.map_err(|_| ClientRequestError::Stopping)?,
+                () = tokio::time::sleep(IDLE_PERIOD), if matches!(self.scope, ChangeScope::History { .. }) => {}
                 () = &mut left => return Err(ClientRequestError::Gone),
             }
         }
@@ -132,6 +136,9 @@ impl<'s> ChangeSender<'s> {
             // A key's last change is its value or a deletion, so no replaced value is later than these.
             unlisted.end = unlisted.end.max(last.position() + 1);
         }
+        if std::mem::take(&mut self.is_first_page) {
+            self.subscribe(&unlisted).await?;
+        }
         if !unlisted.is_empty() {
             changes.retain(|change| change.position() < unlisted.start);
         }
@@ -146,6 +153,23 @@ impl<'s> ChangeSender<'s> {
             self.send_from_ledger(unlisted).await?;
         }
         Ok(true)
+    }
+
+    /// Accepts the request, unless the entries that it needs have expired.
+    async fn subscribe(&mut self, needed: &Range<u64>) -> Result<(), ClientRequestError> {
+        if !needed.is_empty() {
+            let ledger = self.shared.ledger.clone();
+            let expired = task::spawn_blocking(move || ledger.expired())
+                .await
+                .map_err(|_| ClientRequestError::Stopping)??;
+            if let Some(expired) = expired.filter(|expired| needed.start < expired.base) {
+                return Err(LedgerError::Expired(expired).into());
+            }
+        }
+        if self.knows_deletions {
+            self.stream.writer.feed(&Response::Subscribed).await?;
+        }
+        Ok(())
     }
 
     async fn send_from_ledger(&mut self, mut positions: Range<u64>) -> Result<(), ClientRequestError> {

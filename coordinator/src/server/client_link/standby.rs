@@ -48,6 +48,22 @@ pub(crate) async fn follow(
     copy: TreeRoot,
     awaited_bytes: u64,
     connection: &Connection,
+    source: StandbySource,
+) -> Result<(), ClientRequestError> {
+    match send_segments(stream, copy, awaited_bytes, connection, source).await {
+        // A member gets this refusal too, with its code.
+        Err(ClientRequestError::Ledger(error)) if error.is_expiry() => {
+            super::finish(stream, &RequestRefusal::CopyExpired(error).to_response(true)).await
+        }
+        sent => sent,
+    }
+}
+
+async fn send_segments(
+    stream: &mut Stream,
+    copy: TreeRoot,
+    awaited_bytes: u64,
+    connection: &Connection,
     StandbySource { ledger, outcomes, mut progress }: StandbySource,
 ) -> Result<(), ClientRequestError> {
     let names = stream.reader.exact_bytes(awaited_bytes, AWAITED_BYTES_MAX, STALL_TIMEOUT).await?;
@@ -112,6 +128,10 @@ struct StandbyCursor {
 impl StandbyCursor {
     /// Reads the next segment. Blocks on the disk.
     fn read(&mut self) -> Result<LedgerSegment, LedgerError> {
+        // Some entries before the base are kept, but they would not bring the copy up to date.
+        if let Some(expired) = self.ledger.expired()?.filter(|expired| self.next < expired.base) {
+            return Err(LedgerError::Expired(expired));
+        }
         let entries = self.ledger.entries(self.next..)?;
         // Open the rows after the entries, so that they include every outcome that was committed with those
         // entries.

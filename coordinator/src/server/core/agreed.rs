@@ -10,7 +10,7 @@ use record::{
 use wire::{agreed::AgreedChange, identity::NodeId, limits::SHARE_MAX};
 
 use super::{Core, DeferredAction, event::Requester};
-use crate::server::refusal::RequestRefusal;
+use crate::server::{ledger_limit::parse_limit, refusal::RequestRefusal};
 
 impl Core {
     /// Validates and records a proposal. Returns the change, or the reason for rejecting it.
@@ -66,6 +66,9 @@ impl Core {
                 Ok(_) => Ok(setting),
                 Err(source) => Err(RequestRefusal::NoSize { key, source }),
             },
+            Some(ClusterSetting::KeepLedger) if !value.is_empty() => parse_limit(value)
+                .map(|_| setting)
+                .map_err(|source| RequestRefusal::NoLedgerLimit { key, source }),
             Some(ClusterSetting::Share(_)) if !value.is_empty() && !is_share(value) => {
                 Err(RequestRefusal::NoShare { key })
             }

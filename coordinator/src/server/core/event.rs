@@ -312,6 +312,11 @@ pub enum CoreRequest {
         job: JobId,
         reply: oneshot::Sender<Result<(), RequestRefusal>>,
     },
+    /// Removes the values of finished jobs, so that their entries can expire.
+    EvictOldest {
+        oldest: ledger::OldestJobs,
+        reply: oneshot::Sender<()>,
+    },
     /// Returns the certificate of a task, if the task is accepted.
     Certificate {
         job: JobId,

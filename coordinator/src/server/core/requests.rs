@@ -56,6 +56,10 @@ impl Core {
                 let facts = self.state().job(job).cloned().ok_or(RequestRefusal::UnknownJob(job));
                 self.on_removal_request(request, facts);
             }
+            CoreRequest::EvictOldest { oldest, reply } => {
+                self.remove_oldest_values(oldest);
+                self.reply(reply, ());
+            }
             // These replies reveal no uncommitted state, so they do not wait for a stalled disk.
             CoreRequest::Status(reply) => drop(reply.send(self.status())),
             CoreRequest::OldestQuestion(reply) => {

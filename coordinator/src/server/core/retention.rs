@@ -7,6 +7,7 @@ use std::{
     sync::Arc,
 };
 
+use ledger::OldestJobs;
 use record::{ledger::Record, state::JobFacts};
 use tokio::sync::Notify;
 use tracing::info;
@@ -140,6 +141,15 @@ impl Core {
         self.record(Record::Forgotten { job, by });
         self.retention.removals_end = self.state().size();
         self.driver.when_durable_lazily(DeferredAction::Removed(job));
+    }
+
+    /// Does nothing if a value was removed since these jobs were read. That removal starts the next round.
+    pub(super) fn remove_oldest_values(&mut self, oldest: OldestJobs) {
+        if !self.retention.has_removed_after(oldest.entries) {
+            for job in oldest.jobs {
+                self.remove_value(job, None);
+            }
+        }
     }
 
     /// Releases a job's outcomes after their removal is committed.

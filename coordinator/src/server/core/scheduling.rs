@@ -36,6 +36,8 @@ impl Core {
         let is_on = self.state().setting(setting) == ON;
         let input = match *setting {
             ClusterSetting::Keep => return self.evict_if_full(),
+            // Each coordinator reads this one from its own ledger.
+            ClusterSetting::KeepLedger => return,
             ClusterSetting::Share(ref name) => {
                 Input::ShareSet { account: id_of(name.as_bytes()), share: queries::share(self.state(), name) }
             }

@@ -134,8 +134,8 @@ impl Core {
         }
         let plan = |id| plans.remove(&id).ok_or(TakeoverError::Unplannable(id).into());
         Takeover::read(applied.state, &missing, plan, |position| match rows.entry(position) {
-            // Only finished jobs are archived, and their dissenters can wait for the next leader.
-            Err(LedgerError::ArchiveMissing { .. }) => Ok(None),
+            // Only finished jobs are archived or expire, and their dissenters can wait for the next leader.
+            Err(LedgerError::ArchiveMissing { .. } | LedgerError::Expired(_)) => Ok(None),
             entry => Ok(Some(entry?)),
         })
     }

@@ -1,9 +1,13 @@
 //! Applies each committed entry to this coordinator's state, whatever its role.
 
-use std::{collections::BTreeMap, sync::PoisonError};
+use std::{
+    collections::BTreeMap,
+    sync::{PoisonError, atomic::Ordering},
+};
 
 use record::{
-    ledger::{Entry, Record},
+    agreed::Agreed,
+    ledger::{Decided, Entry, Record},
     state::{Removal, RetiredJob, RuleViolation},
 };
 use wire::{digest::Digest, ids::JobId, message::BlobName};
@@ -49,9 +53,7 @@ impl<'a> EntryRun<'a> {
         let position = applied.state.size();
         let effects = applied.state.apply_with_effects(entry);
         if let Some(rule) = effects.violations.into_iter().find(RuleViolation::is_fatal) {
-            applied.stuck = Some(format!(
-                "the ledger is inconsistent at entry {position}: {rule}; run `coordinator ledger verify`"
-            ));
+            applied.stuck = Some(LedgerError::inconsistent(position, &rule).to_string());
         }
         if let Some(retired) = effects.retired {
             self.retire(applied, retired);
@@ -61,13 +63,7 @@ impl<'a> EntryRun<'a> {
                 self.past.extend(submitted.file.map(PastChange::FileSubmitted));
                 self.files.count += u64::from(submitted.file.is_some());
             }
-            Record::Decided(decided) => {
-                let job = decided.job;
-                if let Some(digest) = decided.verdict.accepted().filter(|digest| !self.is_row(job, *digest)) {
-                    applied.external.entry(job).or_default().entry(digest).or_default().push(position);
-                    self.files.count += 1;
-                }
-            }
+            Record::Decided(decided) => self.locate_outcome(applied, position, decided),
             Record::Forgotten { job, by } if applied.state.job(*job).is_none() => {
                 self.past.push(PastChange::ValueRemoved(*job, Removal { at_ms: entry.at_ms, by: *by }));
             }
@@ -78,6 +74,15 @@ impl<'a> EntryRun<'a> {
             }
             Record::Over { .. } => self.files.count += 1,
             _ => {}
+        }
+    }
+
+    /// Notes the accepted outcome of the verdict at `position`, unless the database has it.
+    pub(crate) fn locate_outcome(&mut self, applied: &mut Applied, position: u64, decided: &Decided) {
+        let job = decided.job;
+        if let Some(digest) = decided.verdict.accepted().filter(|digest| !self.is_row(job, *digest)) {
+            applied.external.entry(job).or_default().entry(digest).or_default().push(position);
+            self.files.count += 1;
         }
     }
 
@@ -138,7 +143,21 @@ impl LedgerReader {
                 run.apply(&mut applied, entry);
             }
         }
+        self.count_growth(batches);
         // The state must not be read without its retired jobs.
         run.flush(&mut applied).inspect_err(|error| applied.stuck = Some(error.to_string()))
+    }
+
+    /// Tells the expiry when to measure the ledger again.
+    fn count_growth(&self, batches: &[Pending]) {
+        let records = || batches.iter().flat_map(|pending| &pending.batch.entries).map(|entry| &entry.record);
+        let file_bytes: u64 = records().map(|record| self.files.named_bytes(record)).sum();
+        let row_bytes: usize = batches.iter().map(Pending::length_bytes).sum();
+        // The database may leave half of each page empty.
+        self.state.written_bytes.fetch_add(2 * row_bytes as u64 + file_bytes, Ordering::Relaxed);
+        let is_removal = |record: &&Record| {
+            matches!(record, Record::Forgotten { .. } | Record::Agreed(Agreed { value: None, .. }))
+        };
+        self.state.removals.fetch_add(records().filter(is_removal).count() as u64, Ordering::Relaxed);
     }
 }

@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use record::state::State;
+use record::{ledger::Entry, state::State};
 use redb::{Durability, ReadableTable, WriteTransaction, backends::FileBackend};
 use transport::directory::sync_directory;
 use wire::{ids::JobId, merkle::NodeStore, message::Archived};
@@ -20,9 +20,10 @@ use crate::{
     error::{LedgerError, guarded},
     reader::{LedgerReader, value_paths},
     tables::{
-        ARCHIVES, BLOCKS, ENTRIES, JOB_ENTRIES, JOBS,
+        ARCHIVES, BLOCKS, JOB_ENTRIES, JOBS, KEPT,
         blocks::{self, BLOCK_ENTRIES, EntryBlock},
-        commit::drop_rows,
+        commit::drop_blocks,
+        kept::{self, KeptBlock, KeptChanges},
         snapshot::{Snapshot, optional_table},
     },
 };
@@ -33,9 +34,21 @@ const FILE_BLOCKS_MAX: u64 = 1024;
 /// The positions of each question's entries, for the questions whose index rows move to the archive.
 type QuestionPositions = BTreeMap<JobId, Vec<u64>>;
 
+/// What changes in the database for one new file, besides its blocks.
+struct ArchivedRows {
+    questions: QuestionPositions,
+    /// The entries of open jobs. The file has them too.
+    kept: KeptChanges,
+    kept_entries: u64,
+}
+
+fn is_of_open_job(entry: &Entry, state: &State) -> bool {
+    entry.record.job().and_then(|job| state.job(job)).is_some_and(|job| job.end.is_none())
+}
+
 impl LedgerReader {
     /// Moves the entries older than `before_ms` to files in `folder`, an absolute path. The entries needed at
-    /// startup stay: the first block, the last block, and everything since the oldest open job.
+    /// startup stay: the first block, the last block, and the entries of open jobs.
     ///
     /// # Errors
     /// If the ledger is damaged or the directory cannot be written. Files completed before the error stay
@@ -44,9 +57,8 @@ impl LedgerReader {
         let _lock = self.state.archiving.lock();
         let state = self.applied()?.state;
         self.write_snapshot()?;
-        let open = state.jobs().filter(|(_, job)| job.end.is_none()).map(|(_, job)| job.position);
-        let limit = open.min().unwrap_or(state.size() - 1) / BLOCK_ENTRIES;
-        let mut archived = Archived::default();
+        let limit = (state.size() - 1) / BLOCK_ENTRIES;
+        let mut archived = Archived { entries: self.release_ended_jobs(&state)?, ..Archived::default() };
         loop {
             let snapshot = self.snapshot()?;
             let first = snapshot.first_unarchived_block()?;
@@ -64,18 +76,47 @@ impl LedgerReader {
             let root = snapshot.root(end * BLOCK_ENTRIES)?.root.short();
             let name = format!("{folder}/ledger-{:012}-{:012}-{root}.redb", first * BLOCK_ENTRIES, size - 1);
             let path = Path::new(&name);
-            let questions = guarded(path, || write_file(self, &snapshot, &state, first..end, path))?;
+            let rows = guarded(path, || write_file(self, &snapshot, &state, first..end, path))?;
             drop(snapshot);
             self.store_value_paths(&value_paths::positions_before(&state, end))?;
             guarded(&self.path, || {
-                remove(self.database.begin_write()?, first..end, &questions, &name)
+                remove(self.database.begin_write()?, first..end, &rows, &name)
                     .map_err(LedgerError::database("write", &self.path))
             })?;
             self.database.persist()?;
-            archived.entries += (end - first) * BLOCK_ENTRIES;
+            archived.entries += (end - first) * BLOCK_ENTRIES - rows.kept_entries;
             archived.files += 1;
             archived.bytes += fs::metadata(path).map_or(0, |file| file.len());
         }
+    }
+
+    /// Deletes the entries that earlier runs have left for jobs which have ended since. Returns their number.
+    fn release_ended_jobs(&self, state: &State) -> Result<u64, LedgerError> {
+        // While an archive is missing, these may be the only copies.
+        if !self.missing_archives()?.is_empty() {
+            return Ok(0);
+        }
+        let snapshot = self.snapshot()?;
+        let mut changes = KeptChanges::new();
+        let mut released = 0;
+        let mut next = snapshot.base() / BLOCK_ENTRIES;
+        while let Some(block) = snapshot.first_kept_block(next..u64::MAX)? {
+            next = block.number + 1;
+            let mut open = Vec::new();
+            for (position, bytes) in &block.entries {
+                open.extend(is_of_open_job(&snapshot.decode(*position, bytes)?, state).then_some(*position));
+            }
+            if open.len() < block.entries.len() {
+                released += (block.entries.len() - open.len()) as u64;
+                changes.insert(block.number, block.thinned(&open).pack());
+            }
+        }
+        drop(snapshot);
+        if released > 0 {
+            self.change_tables(|transaction| Ok(kept::write(&mut transaction.open_table(KEPT)?, &changes)?))?;
+            self.database.persist()?;
+        }
+        Ok(released)
     }
 
     /// Returns the recorded paths of the archive files that are not found.
@@ -103,7 +144,7 @@ fn write_file(
     state: &State,
     range: Range<u64>,
     path: &Path,
-) -> Result<QuestionPositions, LedgerError> {
+) -> Result<ArchivedRows, LedgerError> {
     let folder = path.parent().unwrap_or(path);
     let file = fs::create_dir_all(folder)
         .and_then(|()| tempfile::NamedTempFile::new_in(folder))
@@ -114,11 +155,15 @@ fn write_file(
     let transaction = database.begin_write()?;
     let mut table = transaction.open_table(BLOCKS).map_err(LedgerError::database("write", path))?;
     let mut questions = QuestionPositions::new();
+    let mut kept = KeptChanges::new();
+    let mut kept_entries = 0;
     for block in range.clone() {
         let entries = blocks::positions(block)
             .map(|position| snapshot.entry_with_bytes(position))
             .collect::<Result<Vec<_>, _>>()?;
+        let mut open = Vec::new();
         for (position, (entry, _)) in blocks::positions(block).zip(&entries) {
+            open.extend(is_of_open_job(entry, state).then_some(position));
             // A question that was evicted from the state gets no further entries.
             if let Some(job) = entry.record.job().filter(|job| state.job(*job).is_none()) {
                 questions.entry(job).or_default().push(position);
@@ -126,6 +171,11 @@ fn write_file(
         }
         let bytes: Vec<&[u8]> = entries.iter().map(|(_, bytes)| bytes.as_slice()).collect();
         blocks::write(&mut table, block, &bytes).map_err(LedgerError::database("write", path))?;
+        if !open.is_empty() {
+            let whole = KeptBlock::whole(block, entries.into_iter().map(|(_, bytes)| bytes));
+            kept.insert(block, whole.thinned(&open).pack());
+            kept_entries += open.len() as u64;
+        }
     }
     drop(table);
     questions.retain(|job, _| ledger.is_past_job(*job).is_ok_and(|is_past| !is_past));
@@ -138,7 +188,7 @@ fn write_file(
     persisted
         .and_then(|_| folder.ancestors().take(2).try_for_each(sync_directory))
         .map_err(LedgerError::io("write", path))?;
-    Ok(questions)
+    Ok(ArchivedRows { questions, kept, kept_entries })
 }
 
 fn row_of(positions: &[u64]) -> crate::tables::JobRow {
@@ -165,7 +215,7 @@ fn check_file(snapshot: &Snapshot, range: Range<u64>, path: &Path) -> Result<(),
     let file = ArchiveFile::open(path, snapshot.path())?;
     for block in range {
         let stored = file.read(|tables| Ok(blocks::read(&tables.open_table(BLOCKS)?, block)?))?;
-        let root = (2 * block + 1) * BLOCK_ENTRIES - 1;
+        let root = blocks::root_node(block);
         if EntryBlock::unpack(block, &stored).and_then(|block| block.node(root)) != Some(snapshot.node(root)?)
         {
             return Err(LedgerError::damaged(
@@ -180,16 +230,12 @@ fn check_file(snapshot: &Snapshot, range: Range<u64>, path: &Path) -> Result<(),
 fn remove(
     mut transaction: WriteTransaction,
     range: Range<u64>,
-    questions: &QuestionPositions,
+    ArchivedRows { questions, kept, .. }: &ArchivedRows,
     path: &str,
 ) -> Result<(), redb::Error> {
     transaction.set_durability(Durability::None)?;
-    for block in range.clone() {
-        if transaction.open_table(ENTRIES)?.get(block * BLOCK_ENTRIES)?.is_some() {
-            drop_rows(&transaction, block)?;
-        }
-    }
-    transaction.open_table(BLOCKS)?.retain_in((range.start, 0)..(range.end, 0), |_, _| false)?;
+    drop_blocks(&transaction, range.clone())?;
+    kept::write(&mut transaction.open_table(KEPT)?, kept)?;
     transaction.open_table(ARCHIVES)?.insert(range.end - 1, path)?;
     let mut jobs = transaction.open_table(JOBS)?;
     let mut entries = transaction.open_table(JOB_ENTRIES)?;

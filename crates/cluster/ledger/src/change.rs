@@ -85,7 +85,9 @@ pub fn decode_next(
     if base != *tree {
         return match ledger.root(base.size) {
             Ok(past) if past != base => Err(ChangeError::Diverged(base.size)),
-            Ok(_) | Err(crate::LedgerError::ArchiveMissing { .. }) => Ok(None),
+            Ok(_) | Err(crate::LedgerError::ArchiveMissing { .. } | crate::LedgerError::Expired(_)) => {
+                Ok(None)
+            }
             Err(error) => Err(ChangeError::Ledger(error.into())),
         };
     }

@@ -13,9 +13,12 @@ use crate::{
     history,
     reader::LedgerReader,
     tables::{
-        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, KEY_CHANGES, META, NODES,
-        OUTCOME_BYTES, OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT,
-        SUBMITTED_FILES,
+        BASE, BLOCKS, ENTRIES, EXPIRED, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, KEPT,
+        KEY_CHANGES, META, NODES, OUTCOME_BYTES, OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES,
+        PAST_VALUES, SNAPSHOT, SUBMITTED_FILES,
+        blocks::BLOCK_ENTRIES,
+        expired::ExpiryRow,
+        snapshot::{Snapshot, optional_table},
     },
 };
 
@@ -31,37 +34,50 @@ impl LedgerReader {
         guarded(path, || {
             let from = self.database.begin_read()?;
             let file = FileBackend::new(file).map_err(LedgerError::database("copy", path))?;
-            let copy = OpenDatabase::open(file, path)?;
+            let mut copy = OpenDatabase::open(file, path)?;
             let to = copy.begin_write()?;
-            let copied = copy_table(&from, &to, META)
-                .and_then(|()| copy_table(&from, &to, BLOCKS))
-                .and_then(|()| copy_table(&from, &to, SNAPSHOT))
-                .and_then(|()| copy_table(&from, &to, history::snapshots::FIRST_TABLE))
-                .and_then(|()| copy_table(&from, &to, PAST_JOBS))
-                .and_then(|()| copy_table(&from, &to, PAST_JOB_ENDS))
-                .and_then(|()| copy_table(&from, &to, PAST_VALUES))
-                .and_then(|()| copy_table(&from, &to, PAST_OUTCOMES))
-                .and_then(|()| copy_table(&from, &to, SUBMITTED_FILES))
-                .and_then(|()| copy_table(&from, &to, ENTRIES))
-                .and_then(|()| copy_table(&from, &to, NODES))
-                .and_then(|()| copy_table(&from, &to, HEADS))
-                .and_then(|()| copy_table(&from, &to, KEY_CHANGES))
-                .and_then(|()| copy_table(&from, &to, JOBS))
-                .and_then(|()| copy_table(&from, &to, JOB_NAMES))
-                .and_then(|()| copy_table(&from, &to, JOB_NAMES_SIZE))
-                .and_then(|()| copy_table(&from, &to, JOB_ENTRIES))
-                .and_then(|()| copy_table(&from, &to, OUTCOMES))
-                .and_then(|()| copy_table(&from, &to, OUTCOME_BYTES));
-            copied.map_err(LedgerError::database("copy", path))?;
+            copy_tables(&from, &to).map_err(LedgerError::database("copy", path))?;
             // Include the archived entries, so that the copy is self-contained.
-            crate::tables::snapshot::Snapshot::new(&from, path)?.search_archives(|archive| {
+            let snapshot = Snapshot::new(&from, path)?;
+            snapshot.search_archives(|archive| {
                 copy_table(archive, &to, BLOCKS)?;
                 copy_table(archive, &to, JOBS)?;
                 copy_table(archive, &to, JOB_ENTRIES).map(|()| None::<()>)
             })?;
-            to.commit().map_err(LedgerError::database("copy", path))
+            to.commit().map_err(LedgerError::database("copy", path))?;
+            // The file grows by doubling, and a bounded ledger should not travel with its free pages.
+            if snapshot.expired().is_some() { copy.compact() } else { Ok(()) }
         })
     }
+}
+
+/// Copies the tables, except for those that only serve archives.
+pub(crate) fn copy_tables(from: &ReadTransaction, to: &WriteTransaction) -> Result<(), redb::Error> {
+    copy_table(from, to, META)?;
+    copy_table(from, to, BLOCKS)?;
+    copy_table(from, to, SNAPSHOT)?;
+    copy_table(from, to, history::snapshots::FIRST_TABLE)?;
+    copy_table(from, to, PAST_JOBS)?;
+    copy_table(from, to, PAST_JOB_ENDS)?;
+    copy_table(from, to, PAST_VALUES)?;
+    copy_table(from, to, PAST_OUTCOMES)?;
+    copy_table(from, to, SUBMITTED_FILES)?;
+    copy_table(from, to, ENTRIES)?;
+    copy_table(from, to, NODES)?;
+    copy_table(from, to, HEADS)?;
+    copy_table(from, to, KEY_CHANGES)?;
+    copy_table(from, to, JOBS)?;
+    copy_table(from, to, JOB_NAMES)?;
+    copy_table(from, to, JOB_NAMES_SIZE)?;
+    copy_table(from, to, JOB_ENTRIES)?;
+    copy_table(from, to, OUTCOMES)?;
+    copy_table(from, to, OUTCOME_BYTES)?;
+    let Some(expired) = optional_table(from.open_table(EXPIRED))? else { return Ok(()) };
+    copy_table(from, to, EXPIRED)?;
+    copy_table(from, to, BASE)?;
+    copy_table(from, to, KEPT)?;
+    let base_block = ExpiryRow::read(&expired)?.expired.base / BLOCK_ENTRIES;
+    Ok(to.open_table(KEPT)?.retain_in((base_block, 0).., |_, _| false)?)
 }
 
 fn copy_table<K: Key + 'static, V: Value + 'static>(

@@ -8,9 +8,9 @@ use std::{
 };
 
 use record::state::RuleViolation;
-use wire::{identity::NodeId, merkle::MerkleError};
+use wire::{expiry::ExpiredEntries, identity::NodeId, ids::JobId, merkle::MerkleError};
 
-use crate::{DATABASE_FILE, HEAD_FILE};
+use crate::{DATABASE_FILE, HEAD_FILE, describe::time};
 
 /// Why the ledger cannot be opened, read or written.
 #[derive(Debug, thiserror::Error)]
@@ -112,6 +112,23 @@ pub enum LedgerError {
     #[error("the archive {} is missing; restore it, \
         or make {} a link to the directory that has it now", path.display(), folder.display())]
     ArchiveMissing { path: PathBuf, folder: PathBuf },
+    /// An entry or a node of the tree is gone on purpose. This says nothing about its content.
+    #[error(
+        "the entries before position {} have expired under `keep-ledger`; this ledger is complete only from there on, \
+         since {}", .0.base, time(.0.until_ms)
+    )]
+    Expired(ExpiredEntries),
+    #[error(
+        "job {job} has expired under `keep-ledger`, with the other entries up to {}; a saved certificate stays valid",
+        time(expired.until_ms)
+    )]
+    JobExpired { job: JobId, expired: ExpiredEntries },
+    #[error(
+        "the ledger {} is not replaced, because it has entries that the other coordinator never had; move this state \
+         directory away, and begin with an empty one or a new backup",
+        path.display()
+    )]
+    NotSuperseded { path: PathBuf },
     /// An entry could not be applied to the state.
     #[error("{0}")]
     Stuck(String),
@@ -123,6 +140,16 @@ pub enum LedgerError {
 impl LedgerError {
     pub fn damaged(path: &Path, what: impl Into<String>) -> Self {
         Self::Damaged { path: path.to_owned(), reason: what.into() }
+    }
+
+    pub fn is_expiry(&self) -> bool {
+        matches!(self, Self::Expired(_) | Self::JobExpired { .. })
+    }
+
+    pub(crate) fn inconsistent(position: u64, rule: &RuleViolation) -> Self {
+        Self::Stuck(format!(
+            "the ledger is inconsistent at entry {position}: {rule}; run `coordinator ledger verify`"
+        ))
     }
 
     /// Returns a `map_err` adapter for an I/O error from `action` on `path`.

@@ -31,6 +31,7 @@
 //!
 //! | part | job |
 //! |---|---|
+//! | `expiry/` | lets old entries expire |
 //! | `store/` | appends batches, on the writer thread |
 //! | `verify/`, `certificate.rs`, `archive.rs`, `copy.rs` | verify, certify, archive and copy entries |
 //! | `startup/`, `state_snapshot.rs` | check and recover a ledger that is opened, and load its state |
@@ -51,6 +52,7 @@ mod copy;
 mod describe;
 mod disk;
 mod error;
+mod expiry;
 mod history;
 mod reader;
 mod startup;
@@ -64,6 +66,7 @@ pub use batch::{LedgerBatch, ShortOutcome};
 pub use describe::{describe, time};
 pub use disk::{archive_file::ARCHIVE_DIR, attached_files::AttachedFiles};
 pub use error::LedgerError;
+pub use expiry::{ExpiryReport, LedgerLimit, OldestJobs};
 pub use reader::{
     LedgerReader,
     applied::Applied,
@@ -80,6 +83,7 @@ pub use store::{
     Appended, Ledger,
     open::{Durability, LONG_OUTCOMES_MEMORY_BYTES_MAX, LedgerStorage},
     pending_tree::PendingTree,
+    replace::CheckedCopy,
     unix_now_ms,
     writer::{BatchRefused, CommitProgress, Committer, LedgerWriter},
 };
@@ -94,5 +98,7 @@ pub const HEAD_FILE: &str = "ledger.head";
 pub const JOURNAL_FILE: &str = "ledger.journal";
 /// Name of the directory of attached files.
 pub const FILES_DIR: &str = "ledger.files";
+/// Name of the directory of a copy that is being fetched to replace the ledger.
+pub const FETCHED_DIR: &str = "ledger.fetched";
 /// Name of the directory of long outcomes.
 pub const OUTCOMES_DIR: &str = "outcomes";

@@ -1,12 +1,16 @@
 //! Stores snapshots of the applied state, and builds the state at startup from the last one and the entries
 //! after it.
 //!
-//! A snapshot only saves time: if it is missing, damaged, or of another format or ledger, all entries are
-//! read. The tables of retired jobs may be ahead of the snapshot. Applying the entries again leaves them as
-//! they are.
+//! A snapshot only saves time: if it is missing, damaged, or of another format or ledger, all entries since
+//! the base are read. The tables of retired jobs may be ahead of the snapshot. Applying the entries again leaves
+//! them as they are.
 
 use std::{collections::BTreeMap, sync::PoisonError};
 
+use record::{
+    ledger::Record,
+    state::{JobFacts, State},
+};
 use redb::Durability;
 use tracing::{info, warn};
 use wire::{
@@ -20,7 +24,7 @@ use crate::{
     error::{LedgerError, guarded},
     history,
     reader::{LedgerReader, applied::Applied},
-    tables::{SNAPSHOT, SNAPSHOT_KEY, SnapshotTable, snapshot::optional_table},
+    tables::{SNAPSHOT, SNAPSHOT_KEY, SnapshotTable, base::LedgerBase, snapshot::optional_table},
 };
 
 /// The name of the format. Change it when the meaning of a snapshot's fields changes, and only then.
@@ -34,14 +38,17 @@ type StoredState<V, A> = (V, TreeRoot, A, BTreeMap<JobId, u64>);
 impl LedgerReader {
     /// Builds the state at startup. Returns the number of entries that a snapshot in this format covered.
     pub(crate) fn load_state(&self) -> Result<u64, LedgerError> {
+        let base = LedgerBase::read(&self.snapshot()?, &self.keys()?)?.state;
+        let has_base = base.size() > 0;
         let inherited = self.read_snapshot(history::snapshots::FIRST_TABLE, history::snapshots::FIRST_FORMAT);
         let current = if inherited.is_none() { self.read_snapshot(SNAPSHOT, FORMAT) } else { None };
+        let current = current.filter(|applied| applied.state.size() >= base.size());
         let covered = current.as_ref().map_or(0, |applied| applied.state.size());
-        if current.is_none() {
+        if current.is_none() && !has_base {
             self.clear_past()?;
         }
-        let mut applied = inherited.or(current).unwrap_or_default();
         let mut run = EntryRun::new(self)?;
+        let mut applied = inherited.or(current).map_or_else(|| self.applied_at_base(base, &mut run), Ok)?;
         // Outcomes may have been added to the database since the snapshot.
         applied.external.retain(|job, external| {
             external.retain(|digest, _| !run.is_row(*job, *digest));
@@ -60,8 +67,28 @@ impl LedgerReader {
             }
         }
         run.flush(&mut applied)?;
+        if has_base && covered == 0 {
+            let tables = self.past_tables()?;
+            applied.past_short_bytes =
+                self.read_past(|| tables.values(usize::MAX, |job| job.short_bytes))?.iter().sum();
+        }
         *self.state.applied.write().unwrap_or_else(PoisonError::into_inner) = applied;
         Ok(covered)
+    }
+
+    /// Completes the state of the base with what only this coordinator knows: where its outcomes are.
+    fn applied_at_base(&self, state: State, run: &mut EntryRun<'_>) -> Result<Applied, LedgerError> {
+        let has_value = |job: &JobFacts| job.end.is_none() || !job.is_question && job.removal.is_none();
+        let mut applied = Applied { state, ..Applied::default() };
+        for found in self.entries(..applied.state.size())?.without_expired() {
+            let (position, entry) = found?;
+            if let Record::Decided(decided) = &entry.record
+                && applied.state.job(decided.job).is_some_and(has_value)
+            {
+                run.locate_outcome(&mut applied, position, decided);
+            }
+        }
+        Ok(applied)
     }
 
     fn read_snapshot(&self, table: SnapshotTable, expected: &str) -> Option<Applied> {

@@ -12,6 +12,8 @@ pub const ON: &str = "yes";
 pub enum ClusterSetting {
     /// The disk space limit for results.
     Keep,
+    /// The limit on the ledger, beyond which its oldest entries expire.
+    KeepLedger,
     /// The scheduling weight of an operator's clients, keyed by [`account_name`].
     Share(String),
     /// Whether a job is paused.
@@ -27,6 +29,7 @@ impl ClusterSetting {
         let name = key.strip_prefix(SETTINGS_PREFIX)?;
         match name.split_once('/') {
             None if name == "keep" => Some(Self::Keep),
+            None if name == "keep-ledger" => Some(Self::KeepLedger),
             Some(("share", account)) => Some(Self::Share(account.to_owned())),
             Some(("paused", job)) => JobId::from_hex(job).map(Self::Paused),
             Some(("drained", worker)) => NodeId::from_hex(worker).map(Self::Drained),
@@ -38,6 +41,7 @@ impl ClusterSetting {
     pub fn key(&self) -> String {
         match self {
             Self::Keep => format!("{SETTINGS_PREFIX}keep"),
+            Self::KeepLedger => format!("{SETTINGS_PREFIX}keep-ledger"),
             Self::Share(account) => format!("{SETTINGS_PREFIX}share/{account}"),
             Self::Paused(job) => format!("{SETTINGS_PREFIX}paused/{job}"),
             Self::Drained(worker) => format!("{SETTINGS_PREFIX}drained/{worker}"),

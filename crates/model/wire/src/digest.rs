@@ -64,6 +64,8 @@ pub enum Domain {
     Write,
     /// A batch of writes, which their owner signs.
     WriteBatch,
+    /// The state that stands for the expired entries of a ledger, which a coordinator signs.
+    LedgerBase,
 }
 
 /// The BLAKE3 key of each context. They are cached because deriving the key is half the work of hashing a
@@ -73,7 +75,7 @@ static CONTEXT_KEYS: LazyLock<[ContextKey; Domain::ALL.len()]> =
 
 impl Domain {
     /// All domains, in declaration order.
-    const ALL: [Self; 24] = [
+    const ALL: [Self; 25] = [
         Self::Task,
         Self::Outcome,
         Self::Ballot,
@@ -98,6 +100,7 @@ impl Domain {
         Self::Participant,
         Self::Write,
         Self::WriteBatch,
+        Self::LedgerBase,
     ];
 
     /// The BLAKE3 key of this domain, for a caller that hashes the subtrees of a long input on several threads.
@@ -132,6 +135,7 @@ impl Domain {
             Self::Participant => "quorate 2026 participant",
             Self::Write => "quorate 2026 write",
             Self::WriteBatch => "quorate 2026 write batch",
+            Self::LedgerBase => "quorate 2027 ledger base",
         }
     }
 }

@@ -151,4 +151,6 @@ pub enum GenerationResponse {
     Report(Box<GenerationReport>),
     Objection(Option<VoidReason>),
     Holds(bool),
+    /// The tree that was asked about ends among the expired entries, so nothing is known about it.
+    Expired(crate::expiry::ExpiredEntries),
 }

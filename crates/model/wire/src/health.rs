@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    expiry::ExpiryStatus,
     generation::{ForkNotice, KeptEntries},
     status::format_estimate,
 };
@@ -40,6 +41,7 @@ pub struct Health {
     pub missing_archives: u64,
     /// The recorded path of the first of them.
     pub first_missing_archive: Option<String>,
+    pub expiry: ExpiryStatus,
     /// The number of recoveries that have led to this coordinator's generation.
     pub generation: u64,
     /// Why this coordinator decides nothing, if another generation has replaced its own.
@@ -112,6 +114,7 @@ impl Health {
                 ),
             );
         }
+        warnings.extend(self.expiry.warning());
         if let Some(reason) = &self.superseded {
             warnings.insert(
                 "superseded".to_owned(),

@@ -16,6 +16,7 @@ pub mod conclusion;
 pub mod cosigned;
 pub mod digest;
 pub mod domain;
+pub mod expiry;
 pub mod formula;
 pub mod generation;
 pub mod group;

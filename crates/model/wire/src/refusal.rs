@@ -18,7 +18,7 @@ pub enum RefusalCode {
     NotFound,
     /// The job is still running.
     NotFinished,
-    /// The job's value or files were removed.
+    /// The job's value or files were removed, or the entries that the request needs have expired.
     Removed,
     /// The key has no agreed value.
     NoValue,

@@ -34,6 +34,11 @@ pub async fn find(client: &Client, text: &str, action: JobAction) -> Result<JobI
             .iter()
             .map(|status| status.job)
             .filter(|job| !text.is_empty() && job.to_string().starts_with(text));
+        if ids.clone().next().is_none()
+            && let Some(remark) = expiry_remark(client, text).await
+        {
+            return Err(CommandError::Input(remark));
+        }
         return choose(text, JobMatch::IdPrefix { count: ids.clone().count() as u64, first: ids.next() });
     }
     named.sort_by_key(|status| status.age_ms);
@@ -59,6 +64,11 @@ pub async fn find(client: &Client, text: &str, action: JobAction) -> Result<JobI
             JobMatch::Name { count: named.len() as u64, newest: eligible.first().unwrap_or(&named[0]).job },
         ),
     }
+}
+
+/// Returns what to say about a job that is not found, if it may have expired.
+pub async fn expiry_remark(client: &Client, text: &str) -> Option<String> {
+    client.health().await.ok()?.expiry.expired?.remark_on_job(text)
 }
 
 /// Chooses the newest job of a name, or the only job whose id starts with `text`.

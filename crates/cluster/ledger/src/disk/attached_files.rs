@@ -4,6 +4,7 @@
 use std::{path::PathBuf, sync::Arc};
 
 use bytes::Bytes;
+use record::ledger::{Record, Submitted};
 use transport::blob::BlobStore;
 use wire::{
     digest::{Digest, Domain},
@@ -33,6 +34,19 @@ impl AttachedFiles {
 
     pub fn store(&self) -> &Arc<BlobStore> {
         &self.0
+    }
+
+    /// Returns 0 for a file that is not here.
+    pub(crate) fn length_bytes(&self, digest: &Digest) -> u64 {
+        self.0.length_bytes(digest).unwrap_or(0)
+    }
+
+    /// Returns the size of the file that a record names, or 0.
+    pub(crate) fn named_bytes(&self, record: &Record) -> u64 {
+        match record {
+            Record::Submitted(Submitted { file: Some(digest), .. }) => self.length_bytes(digest),
+            _ => 0,
+        }
     }
 
     /// Stores a file durably and adds a reference for one job, so that an entry may name it. Blocks on the

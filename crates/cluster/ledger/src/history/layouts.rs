@@ -27,7 +27,7 @@ pub(crate) const FIRST_LAYOUT: u32 = 1;
 /// Returns whether the database has an earlier layout. The current one must then be durable before the journal gets
 /// records that earlier versions cannot read.
 pub(crate) fn needs_upgrade(ledger: &LedgerReader) -> Result<bool, LedgerError> {
-    Ok(ledger.snapshot()?.layout()? != Some(LAYOUT))
+    Ok(ledger.snapshot()?.layout()? < Some(LAYOUT))
 }
 
 /// Rebuilds the name index if it is out of date. No other thread may write meanwhile.

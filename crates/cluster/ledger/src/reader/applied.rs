@@ -2,12 +2,13 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, atomic::AtomicU64},
     time::Duration,
 };
 
 use record::{
     ledger::Record,
+    setting::ClusterSetting,
     state::{JobFacts, State},
 };
 use serde::{Deserialize, Serialize};
@@ -40,7 +41,12 @@ pub struct Applied {
 pub(crate) struct SharedState {
     /// The tables of retired jobs change only under the write lock, so a reader sees each job exactly once.
     pub(crate) applied: RwLock<Applied>,
+    /// Held while entries are archived, expire or are replaced.
     pub(crate) archiving: Mutex<()>,
+    /// An upper estimate of the room that the entries, outcomes and files since the start have taken.
+    pub(crate) written_bytes: AtomicU64,
+    /// Counts the entries that have removed the value of a job or of a key.
+    pub(crate) removals: AtomicU64,
     /// The task counts of open and abandoned jobs. Entries do not record them, and planning a job may require
     /// reading 256 MiB.
     task_counts: Mutex<BTreeMap<JobId, u64>>,
@@ -89,6 +95,14 @@ impl LedgerReader {
     /// As [`LedgerReader::applied`].
     pub fn with_state_for_status<T>(&self, read: impl FnOnce(&State) -> T) -> Result<T, LedgerError> {
         Ok(read(&self.applied_for_status()?.state))
+    }
+
+    /// Returns the value of a setting, without waiting for the newest commits.
+    ///
+    /// # Errors
+    /// As [`LedgerReader::applied`].
+    pub fn setting(&self, setting: &ClusterSetting) -> Result<String, LedgerError> {
+        Ok(self.applied_now()?.state.setting(setting).to_owned())
     }
 
     /// Locks the state, which may lack the newest commits if the disk is stalled.

@@ -12,7 +12,7 @@ use crate::error::LedgerError;
 /// A page ends with the entry that reaches this size.
 const PAGE_BYTES: usize = 256 * 1024;
 
-/// A cursor over selected entries. Entries appended after its creation are not listed.
+/// A cursor over selected entries. Entries appended after its creation are not listed, nor are expired ones.
 pub struct Listing {
     reader: LedgerReader,
     selection: EntrySelection,
@@ -40,12 +40,13 @@ impl Listing {
     pub fn next_page(&mut self) -> Result<Vec<(u64, Entry)>, LedgerError> {
         let entries: Box<dyn Iterator<Item = _>> = match self.selection.job {
             Some(job) => Box::new(self.reader.job_entries(job)?.after(self.remaining.start)),
-            None => Box::new(self.reader.entries(self.remaining.clone())?),
+            None => Box::new(self.reader.entries(self.remaining.clone())?.without_expired()),
         };
         let mut page = Vec::new();
         let mut page_bytes = 0;
-        for (_, found) in self.remaining.by_ref().zip(entries) {
+        for (index, found) in self.remaining.clone().zip(entries) {
             let (position, entry) = found?;
+            self.remaining.start = if self.selection.job.is_some() { index + 1 } else { position + 1 };
             if position >= self.selection.from {
                 page_bytes += entry.to_bytes().len();
                 page.push((position, entry));

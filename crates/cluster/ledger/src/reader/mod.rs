@@ -22,9 +22,11 @@ use std::{
 };
 
 use record::ledger::Entry;
+use redb::{Durability, WriteTransaction};
 use transport::blob::BlobStore;
 use wire::{
     digest::Digest,
+    expiry::ExpiredEntries,
     head::SignedHead,
     ids::JobId,
     merkle::{AuditPath, ConsistencyPath, Frontier, TreeRoot, audit_path, consistency_path},
@@ -113,6 +115,14 @@ impl LedgerReader {
         LedgerKeys::read(&self.database, &self.path)
     }
 
+    /// Returns how far the entries have expired. Does not wait for the newest commits.
+    ///
+    /// # Errors
+    /// If the database cannot be read.
+    pub fn expired(&self) -> Result<Option<ExpiredEntries>, LedgerError> {
+        Ok(self.snapshot_now()?.expired())
+    }
+
     /// Returns the stored heads in ascending order: one for each recent commit, and a sample of older ones.
     ///
     /// # Errors
@@ -156,7 +166,18 @@ impl LedgerReader {
     /// # Errors
     /// If the index cannot be read. The iterator reports errors for individual entries.
     pub fn job_entries(&self, job: JobId) -> Result<JobEntries, LedgerError> {
-        JobEntries::of(self.snapshot()?, job)
+        self.entries_of(job, self.snapshot()?)
+    }
+
+    fn entries_of(&self, job: JobId, snapshot: Snapshot) -> Result<JobEntries, LedgerError> {
+        // A job may stay in the state after its entries have expired.
+        if let Some(expired) = snapshot.expired()
+            && !snapshot.has_job(job)?
+            && self.applied_now()?.state.job(job).is_some_and(|job| job.position < expired.base)
+        {
+            return Err(LedgerError::JobExpired { job, expired });
+        }
+        JobEntries::of(snapshot, job)
     }
 
     /// Returns the positions of a job's entries, in order. Reads each entry to confirm that it belongs to the
@@ -287,6 +308,22 @@ impl LedgerReader {
         guarded(&self.path, || {
             let transaction = self.database.begin_read()?;
             Snapshot::new(&transaction, &self.path)
+        })
+    }
+
+    /// Runs `change` in one transaction, which is durable after the next [`OpenDatabase::persist`].
+    pub(crate) fn change_tables<T>(
+        &self,
+        change: impl FnOnce(&WriteTransaction) -> Result<T, redb::Error>,
+    ) -> Result<T, LedgerError> {
+        let commit = |mut transaction: WriteTransaction| -> Result<T, redb::Error> {
+            transaction.set_durability(Durability::None)?;
+            let changed = change(&transaction)?;
+            transaction.commit()?;
+            Ok(changed)
+        };
+        guarded(&self.path, || {
+            commit(self.database.begin_write()?).map_err(LedgerError::database("write", &self.path))
         })
     }
 }

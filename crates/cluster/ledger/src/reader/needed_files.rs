@@ -2,7 +2,7 @@
 //!
 //! | file | needed from | until |
 //! |---|---|---|
-//! | the file of a job | its submission | for good |
+//! | the file of a job | its submission | the job's expiry |
 //! | a piece | the submission of a job that reads it | the end of the last such job |
 //! | a long outcome | a verdict that accepts it | the removal of the last value that has it; for a question, its end |
 
@@ -69,7 +69,10 @@ impl LedgerReader {
     /// If the ledger cannot be read.
     pub fn files_of(&self, job: JobId) -> Result<BTreeSet<BlobName>, LedgerError> {
         let Some(value) = self.job_value(job)? else { return Ok(BTreeSet::new()) };
-        let file = self.submission_at(value.facts.position)?.file.map(BlobName::AttachedFile);
+        let file = match self.submission_at(value.facts.position) {
+            Err(LedgerError::Expired(_)) => None,
+            submitted => submitted?.file.map(BlobName::AttachedFile),
+        };
         let outcomes = value.long_outcomes.into_iter().filter(|_| value.facts.removal.is_none());
         Ok(outcomes.map(BlobName::Outcome).chain(file).collect())
     }

@@ -1,6 +1,5 @@
 //! Reads and updates the tables of retired jobs.
 
-use redb::{Durability, WriteTransaction};
 use wire::ids::JobId;
 
 use super::LedgerReader;
@@ -47,7 +46,7 @@ impl LedgerReader {
         if changes.is_empty() {
             return Ok(Vec::new());
         }
-        self.change_past(|transaction| past::write(transaction, changes))
+        self.change_tables(|transaction| past::write(transaction, changes))
     }
 
     /// Empties the tables before they are rebuilt, and deletes the snapshot that relied on them.
@@ -57,21 +56,6 @@ impl LedgerReader {
             return Ok(());
         }
         drop(tables);
-        self.change_past(past::clear)
-    }
-
-    fn change_past<T>(
-        &self,
-        change: impl FnOnce(&WriteTransaction) -> Result<T, redb::Error>,
-    ) -> Result<T, LedgerError> {
-        let commit = |mut transaction: WriteTransaction| -> Result<T, redb::Error> {
-            transaction.set_durability(Durability::None)?;
-            let changed = change(&transaction)?;
-            transaction.commit()?;
-            Ok(changed)
-        };
-        guarded(&self.path, || {
-            commit(self.database.begin_write()?).map_err(LedgerError::database("write", &self.path))
-        })
+        self.change_tables(past::clear)
     }
 }

@@ -64,6 +64,6 @@ impl LedgerReader {
         if snapshot.root(size)? != head.head.tree {
             return Err(self.tree_error());
         }
-        Ok(ProvenEntries { head, entries: JobEntries::of(snapshot, job)? })
+        Ok(ProvenEntries { head, entries: self.entries_of(job, snapshot)? })
     }
 }

@@ -82,20 +82,23 @@ impl LedgerReader {
     /// # Errors
     /// If the database cannot be read.
     pub fn oldest_value(&self) -> Result<Option<(JobId, u64)>, LedgerError> {
+        let Some(id) = self.oldest_values(1)?.pop() else { return Ok(None) };
+        Ok(self.job_value(id)?.map(|job| (id, job.short_bytes + self.long_bytes(&job.long_outcomes))))
+    }
+
+    /// Returns the first `count` finished jobs that have a value, but never the last.
+    pub(crate) fn oldest_values(&self, count: usize) -> Result<Vec<JobId>, LedgerError> {
         self.barrier.wait();
         let applied = self.applied_now()?;
         let tables = self.past_tables()?;
         let finished = recent_values(&applied.state).filter_map(|(id, job)| Some((job.end?.position, id)));
         let recent: BTreeSet<(u64, JobId)> = finished.collect();
         drop(applied);
-        if !self.read_past(|| tables.has_values(2u64.saturating_sub(recent.len() as u64)))? {
-            return Ok(None);
-        }
-        let oldest = match (self.read_past(|| tables.oldest_value())?, recent.first()) {
-            (None, Some((_, id))) => self.job_value(*id)?,
-            (past, _) => past,
-        };
-        Ok(oldest.map(|job| (job.id, job.short_bytes + self.long_bytes(&job.long_outcomes))))
+        let mut jobs = self.read_past(|| tables.values(count + 1, |job| job.id))?;
+        jobs.extend(recent.into_iter().map(|(_, id)| id));
+        jobs.pop();
+        jobs.truncate(count);
+        Ok(jobs)
     }
 
     /// Returns whether a finished job had a value, and all of it is gone although no entry records a removal.

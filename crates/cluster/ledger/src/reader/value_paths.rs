@@ -66,7 +66,7 @@ impl LedgerReader {
         // The client checks the signature.
         let head = snapshot.last_head_unverified()?;
         let tree = head.head.tree;
-        let entry = Entry { at_ms: value.at_ms, record: Record::Agreed(value.clone().into()) }.to_bytes();
+        let entry = entry_of(value).to_bytes();
         let stored = self.read_paths(|table| Ok(table.get(position)?.map(|row| row.value())))?.flatten();
         let path = match stored {
             Some(path) => {
@@ -85,7 +85,7 @@ impl LedgerReader {
         let snapshot = self.snapshot()?;
         let tree = snapshot.root(snapshot.size()?)?;
         let mut added: Vec<(u64, BlockPath)> = Vec::new();
-        for &position in positions.difference(&stored) {
+        for &position in positions.difference(&stored).filter(|position| **position >= snapshot.base()) {
             let entry = match snapshot.leaf(position) {
                 Err(LedgerError::ArchiveMissing { .. }) => continue,
                 entry => entry?,
@@ -128,6 +128,11 @@ impl LedgerReader {
             table.as_ref().map(read).transpose().map_err(LedgerError::database("read", &self.path))
         })
     }
+}
+
+/// Returns the entry that has written a value.
+pub(crate) fn entry_of(value: &AgreedValue) -> Entry {
+    Entry { at_ms: value.at_ms, record: Record::Agreed(value.clone().into()) }
 }
 
 /// Returns the positions of the current values in the blocks before `end_block`. The first block is never archived.

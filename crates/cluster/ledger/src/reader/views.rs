@@ -62,11 +62,25 @@ pub struct EntryIter {
     snapshot: Snapshot,
     next: u64,
     end: u64,
+    skips_expired: bool,
 }
 
 impl EntryIter {
-    pub(super) fn over(snapshot: Snapshot, positions: Range<u64>) -> Self {
-        Self { snapshot, next: positions.start, end: positions.end }
+    pub(crate) fn over(snapshot: Snapshot, positions: Range<u64>) -> Self {
+        Self { snapshot, next: positions.start, end: positions.end, skips_expired: false }
+    }
+
+    /// Skips the entries that have expired. Otherwise the first of them ends the iteration with an error.
+    #[must_use]
+    pub fn without_expired(self) -> Self {
+        Self { skips_expired: true, ..self }
+    }
+
+    fn read(&mut self) -> Result<Option<(u64, Entry)>, LedgerError> {
+        if self.skips_expired && self.next < self.end {
+            self.next = self.snapshot.first_unexpired(self.next)?;
+        }
+        (self.next < self.end).then(|| Ok((self.next, self.snapshot.entry(self.next)?))).transpose()
     }
 }
 
@@ -74,10 +88,7 @@ impl Iterator for EntryIter {
     type Item = Result<(u64, Entry), LedgerError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if self.next >= self.end {
-            return None;
-        }
-        let found = self.snapshot.entry(self.next).map(|entry| (self.next, entry));
+        let found = self.read().transpose()?;
         // Stop at the first error, because later entries cannot be trusted either.
         self.next = if found.is_ok() { self.next + 1 } else { self.end };
         Some(found)
@@ -118,15 +129,22 @@ impl JobEntries {
             return None;
         }
         let found = self.snapshot.job_position(self.job, self.next).and_then(|position| {
-            let (entry, bytes) = self.snapshot.entry_with_bytes(position)?;
+            let wrong_index = || {
+                let reason = format!("its index is wrong about job {}, at entry {position}", self.job);
+                LedgerError::damaged(self.snapshot.path(), reason)
+            };
+            let (entry, bytes) = match self.snapshot.entry_with_bytes(position) {
+                // A job leaves the index before any of its entries expires.
+                Err(LedgerError::Expired(_)) => return Err(wrong_index()),
+                found => found?,
+            };
             // Positions must increase and each entry must belong to this job. If every counted entry passes
             // both checks, the index has returned exactly the job's entries.
             if position >= self.min_position && entry.record.job() == Some(self.job) {
                 self.min_position = position + 1;
                 return Ok(WrittenEntry { position, entry, bytes });
             }
-            let reason = format!("its index is wrong about job {}, at entry {position}", self.job);
-            Err(LedgerError::damaged(self.snapshot.path(), reason))
+            Err(wrong_index())
         });
         self.next = if found.is_ok() { self.next + 1 } else { self.end };
         Some(found)

@@ -19,7 +19,7 @@ use crate::{
     error::LedgerError,
     history,
     reader::LedgerReader,
-    tables::{LAYOUT, LAYOUT_KEY, META, keys::LedgerKeys, snapshot::Snapshot},
+    tables::{LAYOUT_KEY, LAYOUT_WITH_BASE, META, keys::LedgerKeys, snapshot::Snapshot},
 };
 
 /// The tree of all entries, and the signed head that matches it.
@@ -110,8 +110,10 @@ fn check_layout(
         Err(error) => return Err(LedgerError::database("read", path)(error)),
     };
     match (layout, marked) {
-        (Some(history::layouts::FIRST_LAYOUT..=LAYOUT), _) => Ok(()),
-        (Some(found), _) => Err(LedgerError::Version { path: path.to_owned(), found, known: LAYOUT }),
+        (Some(history::layouts::FIRST_LAYOUT..=LAYOUT_WITH_BASE), _) => Ok(()),
+        (Some(found), _) => {
+            Err(LedgerError::Version { path: path.to_owned(), found, known: LAYOUT_WITH_BASE })
+        }
         (None, Some(marked)) => {
             let acknowledged = marked.head.tree.size;
             Err(LedgerError::Lost { path: path.to_owned(), held: 0, acknowledged })
@@ -133,7 +135,8 @@ fn check_mark(
         return if snapshot.size()? == 1 { Ok(()) } else { Err(LedgerError::MarkLost { path: mark_path }) };
     };
     let tree = marked.head.tree;
-    if !keys.has_signed(marked) || snapshot.root(tree.size)? != tree {
+    // A crash may leave the mark behind the base.
+    if !keys.has_signed(marked) || tree.size >= snapshot.base() && snapshot.root(tree.size)? != tree {
         return Err(LedgerError::damaged(&mark_path, "its head does not belong to this ledger"));
     }
     Ok(())

@@ -6,6 +6,7 @@
 
 pub(crate) mod open;
 pub(crate) mod pending_tree;
+pub(crate) mod replace;
 pub(crate) mod writer;
 
 use std::{

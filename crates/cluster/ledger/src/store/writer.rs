@@ -19,7 +19,7 @@ use std::{
 use tokio::sync::watch;
 use wire::{head::SignedHead, limits::INPUT_QUEUE_MAX};
 
-use super::Ledger;
+use super::{Ledger, replace::CheckedCopy};
 use crate::{batch::LedgerBatch, error::LedgerError, reader::LedgerReader};
 
 /// A commit stops gathering batches once it has this many entries.
@@ -60,6 +60,8 @@ pub enum BatchRefused {
 #[derive(Debug)]
 enum WriterRequest {
     Write(Box<LedgerBatch>),
+    /// Counts as a batch.
+    Replace(Box<CheckedCopy>),
     /// A reader is waiting for the database.
     CatchUp,
 }
@@ -68,7 +70,7 @@ impl WriterRequest {
     fn into_batch(self) -> LedgerBatch {
         match self {
             Self::Write(batch) => *batch,
-            Self::CatchUp => LedgerBatch::default(),
+            Self::Replace(_) | Self::CatchUp => LedgerBatch::default(),
         }
     }
 }
@@ -124,11 +126,25 @@ impl LedgerWriter {
     /// # Errors
     /// Returns the batch in [`BatchRefused`] if the queue is full or a write has failed.
     pub fn try_submit(&mut self, batch: LedgerBatch) -> Result<u64, BatchRefused> {
-        let Some(queue) = &self.queue else { return Err(BatchRefused::Stopped(Box::new(batch))) };
         if let Some(expected_root) = &batch.expected_root {
             self.reader.barrier.announce(expected_root.size);
         }
-        match queue.try_send(WriterRequest::Write(Box::new(batch))) {
+        self.try_send(WriterRequest::Write(Box::new(batch)))
+    }
+
+    /// Queues a call of [`Ledger::replace`] like a batch, and returns its number.
+    ///
+    /// # Errors
+    /// As [`LedgerWriter::try_submit`].
+    pub fn try_replace(&mut self, copy: CheckedCopy) -> Result<u64, BatchRefused> {
+        self.try_send(WriterRequest::Replace(Box::new(copy)))
+    }
+
+    fn try_send(&mut self, request: WriterRequest) -> Result<u64, BatchRefused> {
+        let Some(queue) = &self.queue else {
+            return Err(BatchRefused::Stopped(Box::new(request.into_batch())));
+        };
+        match queue.try_send(request) {
             Ok(()) => {
                 self.submitted += 1;
                 Ok(self.submitted)
@@ -195,6 +211,7 @@ impl WriterThread {
             };
             let done = match (next, due) {
                 (Ok(WriterRequest::Write(first)), _) => self.group_commit(*first, &requests),
+                (Ok(WriterRequest::Replace(copy)), _) => self.replace(&copy),
                 (Ok(WriterRequest::CatchUp), _)
                 | (Err(RecvTimeoutError::Timeout), Some((_, DeferredWork::CatchUp))) => {
                     self.ledger.catch_up()
@@ -223,6 +240,15 @@ impl WriterThread {
         self.ledger
     }
 
+    fn replace(&mut self, copy: &CheckedCopy) -> Result<(), LedgerError> {
+        self.ledger.replace(copy)?;
+        self.progress.send_modify(|progress| {
+            progress.batches += 1;
+            progress.head = self.ledger.head();
+        });
+        Ok(())
+    }
+
     /// Commits a batch together with the batches queued behind it, and publishes the progress.
     fn group_commit(
         &mut self,
@@ -231,22 +257,28 @@ impl WriterThread {
     ) -> Result<(), LedgerError> {
         let mut count = 1;
         let mut has_waiting_reader = false;
+        let mut replacement = None;
         while gathered.entries.len() < COMMIT_ENTRIES_MAX
+            && replacement.is_none()
             && let Ok(request) = requests.try_recv()
         {
-            let WriterRequest::Write(batch) = request else {
-                has_waiting_reader = true;
-                continue;
-            };
-            gathered.extend(*batch);
-            count += 1;
+            match request {
+                WriterRequest::Write(batch) => {
+                    gathered.extend(*batch);
+                    count += 1;
+                }
+                WriterRequest::Replace(copy) => replacement = Some(copy),
+                WriterRequest::CatchUp => has_waiting_reader = true,
+            }
         }
         let appended = self.ledger.commit(gathered)?;
         self.progress.send_modify(|progress| {
             progress.batches += count;
             progress.head = appended.head;
         });
-        if has_waiting_reader || self.ledger.is_far_behind() {
+        if let Some(copy) = replacement {
+            self.replace(&copy)
+        } else if has_waiting_reader || self.ledger.is_far_behind() {
             self.ledger.catch_up()
         } else {
             self.ledger.update_mark()

@@ -25,6 +25,11 @@ pub(crate) fn parts(block: u64) -> Range<PartKey> {
     (block, 0)..(block + 1, 0)
 }
 
+/// Returns the number of a block's root in the ledger's tree.
+pub(crate) fn root_node(block: u64) -> u64 {
+    (2 * block + 1) * BLOCK_ENTRIES - 1
+}
+
 /// Returns the block that contains a tree node. Returns `None` for the root of a block and the nodes above
 /// it.
 pub(crate) fn block_of_node(node: u64) -> Option<u64> {
@@ -49,11 +54,35 @@ pub(crate) fn write(
         plain.extend_from_slice(&u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes());
         plain.extend_from_slice(bytes);
     }
-    let mut stored = lz4_flex::block::compress_prepend_size(&plain);
+    write_parts(table, block, &seal(block, &plain))
+}
+
+/// Compresses the content of a block, and appends the checksum.
+pub(crate) fn seal(block: u64, plain: &[u8]) -> Vec<u8> {
+    let mut stored = lz4_flex::block::compress_prepend_size(plain);
     stored.extend(checksum(block, &stored));
+    stored
+}
+
+/// Returns `None` if the bytes are damaged.
+pub(crate) fn unseal(block: u64, stored: &[u8]) -> Option<Vec<u8>> {
+    let (compressed, _) =
+        stored.split_last_chunk().filter(|(compressed, sum)| checksum(block, compressed) == **sum)?;
+    lz4_flex::block::decompress_size_prepended(compressed).ok()
+}
+
+pub(crate) fn write_parts(
+    table: &mut Table<'_, PartKey, &'static [u8]>,
+    block: u64,
+    stored: &[u8],
+) -> Result<(), StorageError> {
     (0..)
         .zip(stored.chunks(PART_BYTES))
         .try_for_each(|(part, bytes)| table.insert((block, part), bytes).map(drop))
+}
+
+pub(crate) fn remove(table: &mut Table<'_, PartKey, &'static [u8]>, block: u64) -> Result<(), StorageError> {
+    table.retain_in(parts(block), |_, _| false)
 }
 
 /// Returns the stored bytes of a block, or an empty vector if the block is not in the table.
@@ -79,9 +108,7 @@ pub(crate) struct EntryBlock {
 impl EntryBlock {
     /// Returns `None` if the bytes are damaged.
     pub(crate) fn unpack(number: u64, stored: &[u8]) -> Option<Self> {
-        let (compressed, _) =
-            stored.split_last_chunk().filter(|(compressed, sum)| checksum(number, compressed) == **sum)?;
-        let plain = lz4_flex::block::decompress_size_prepended(compressed).ok()?;
+        let plain = unseal(number, stored)?;
         let mut entries = Vec::new();
         let mut end = 0;
         for _ in 0..BLOCK_ENTRIES {

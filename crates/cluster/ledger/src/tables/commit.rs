@@ -6,6 +6,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map},
+    ops::Range,
     path::Path,
 };
 
@@ -18,6 +19,7 @@ use super::{
     OUTCOMES, PACKED_KEY,
     blocks::{self, BLOCK_ENTRIES},
     checked_bytes,
+    expired::has_base,
     keys::LedgerKeys,
     names::NameIndex,
     row_prefix,
@@ -48,18 +50,18 @@ pub(crate) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -
             names.add(position, entry);
         }
     }
-    commit
-        .transaction
-        .open_table(META)
-        .map_err(commit.failed())?
-        .insert(LAYOUT_KEY, LAYOUT)
-        .map_err(commit.failed())?;
+    let has_base = has_base(&commit.transaction).map_err(commit.failed())?;
+    if !has_base {
+        let mut meta = commit.transaction.open_table(META).map_err(commit.failed())?;
+        meta.insert(LAYOUT_KEY, LAYOUT).map_err(commit.failed())?;
+    }
     if let Some(Pending { head, .. }) = batches.last() {
         commit.write_outcomes(batches)?;
         commit.write_tree(batches).map_err(commit.failed())?;
         commit.write_index(
             batches[0].prepared.first,
             batches.iter().flat_map(|pending| &pending.batch.entries),
+            has_base,
         )?;
         names
             .write(&commit.transaction, batches[0].prepared.first, head.head.tree.size)
@@ -155,6 +157,7 @@ impl Commit<'_> {
         &self,
         first: u64,
         entries: impl Iterator<Item = &'e Entry>,
+        has_base: bool,
     ) -> Result<(), LedgerError> {
         let mut jobs = self.transaction.open_table(JOBS).map_err(self.failed())?;
         let mut job_entries = self.transaction.open_table(JOB_ENTRIES).map_err(self.failed())?;
@@ -166,6 +169,10 @@ impl Commit<'_> {
                 btree_map::Entry::Occupied(row) => row.into_mut(),
                 btree_map::Entry::Vacant(slot) => {
                     let row = jobs.get(&job.0).map_err(self.failed())?.map(|row| *row.value());
+                    if has_base && row.is_none() && !matches!(entry.record, Record::Submitted(_)) {
+                        // A late ballot or a correction may follow the expiry of its job.
+                        continue;
+                    }
                     let row = row.map(|row| {
                         let damaged =
                             || LedgerError::damaged(self.path, format!("its index is wrong about job {job}"));
@@ -248,8 +255,18 @@ fn dispensable_head(heads: &Table<'_, u64, &'static [u8]>) -> Result<Option<u64>
     Ok(before.filter(|before| before / HEADS_STRIDE == size / HEADS_STRIDE).map(|_| size))
 }
 
+/// Removes whole blocks, packed or not. Their roots stay.
+pub(crate) fn drop_blocks(transaction: &WriteTransaction, blocks: Range<u64>) -> Result<(), redb::Error> {
+    for block in blocks.clone() {
+        if transaction.open_table(ENTRIES)?.get(block * BLOCK_ENTRIES)?.is_some() {
+            drop_rows(transaction, block)?;
+        }
+    }
+    Ok(transaction.open_table(BLOCKS)?.retain_in((blocks.start, 0)..(blocks.end, 0), |_, _| false)?)
+}
+
 /// Removes the rows and inner nodes of a block that has been packed.
-pub(crate) fn drop_rows(transaction: &WriteTransaction, block: u64) -> Result<(), redb::Error> {
+fn drop_rows(transaction: &WriteTransaction, block: u64) -> Result<(), redb::Error> {
     let positions = blocks::positions(block);
     transaction
         .open_table(NODES)?

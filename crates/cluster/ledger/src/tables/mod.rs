@@ -1,7 +1,10 @@
 //! Defines the tables of the ledger's database and the formats of their rows.
 
+pub(crate) mod base;
 pub(crate) mod blocks;
 pub(crate) mod commit;
+pub(crate) mod expired;
+pub(crate) mod kept;
 pub(crate) mod keys;
 pub(crate) mod names;
 pub(crate) mod past;
@@ -12,7 +15,9 @@ use wire::{digest::Digest, ids::JobId, merkle::leaf_digest};
 
 /// The layout version that is written, stored under [`LAYOUT_KEY`].
 pub(crate) const LAYOUT: u32 = 3;
-/// The row of [`META`] that counts the packed blocks, archived ones included.
+/// The layout version from the first expiry on. Versions that know no expiry refuse it.
+pub(crate) const LAYOUT_WITH_BASE: u32 = 4;
+/// The row of [`META`] that counts the packed blocks, archived and expired ones included.
 pub(crate) const PACKED_KEY: &str = "packed blocks";
 /// The row of [`META`] that holds the layout version.
 pub(crate) const LAYOUT_KEY: &str = "layout";
@@ -21,9 +26,15 @@ pub(crate) const META: TableDefinition<'_, &str, u32> = TableDefinition::new("me
 /// Maps a block number and a part number to the part's bytes (`blocks.rs`). Each entry is either here or in
 /// [`ENTRIES`], which always has the last entry.
 pub(crate) const BLOCKS: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinition::new("blocks");
-/// Maps the last block of each archive file to the file's path. The first archive starts at block 1, and each
-/// later one starts where the previous one ends.
+/// Maps the last block of each archive file to the file's path. The first archive starts at block 1 or at the
+/// base, and each later one starts where the previous one ends.
 pub(crate) const ARCHIVES: TableDefinition<'_, u64, &str> = TableDefinition::new("archives");
+/// Like [`BLOCKS`], for the entries that stay when their block expires or is archived (`kept.rs`).
+pub(crate) const KEPT: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinition::new("kept entries");
+/// Holds the parts of the signed base (`base.rs`). The first expiry creates this table and the next.
+pub(crate) const BASE: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinition::new("base");
+/// Holds a checksum (8 bytes), and how far the ledger has expired (`expired.rs`).
+pub(crate) const EXPIRED: TableDefinition<'_, (), &[u8]> = TableDefinition::new("expired");
 /// Holds the last snapshot of the state in the single row [`SNAPSHOT_KEY`]: a 32-byte checksum, then the
 /// encoded state.
 pub(crate) const SNAPSHOT: SnapshotTable = TableDefinition::new("state");
@@ -57,7 +68,7 @@ pub(crate) const OUTCOMES: TableDefinition<'_, (&[u8; 16], &[u8; 32]), &[u8]> =
 pub(crate) const OUTCOME_BYTES: TableDefinition<'_, &[u8; 16], u64> = TableDefinition::new("outcome bytes");
 
 /// Maps the position of a retired job's end to a checksum (8 bytes) and the encoded job (`past.rs`). This table
-/// and the next four complete the snapshot, and are rebuilt with it.
+/// and the next four complete the snapshot, and are rebuilt with it unless entries have expired.
 pub(crate) const PAST_JOBS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("past jobs");
 /// Maps a retired job to its key in [`PAST_JOBS`].
 pub(crate) const PAST_JOB_ENDS: TableDefinition<'_, &[u8; 16], u64> = TableDefinition::new("past job ends");

@@ -73,6 +73,23 @@ impl NameIndex {
     }
 }
 
+/// Removes the job that was submitted at `position`. `namesake` is the position of the last earlier job of that name.
+pub(crate) fn remove(
+    transaction: &WriteTransaction,
+    name: &str,
+    position: u64,
+    namesake: Option<u64>,
+) -> Result<(), redb::Error> {
+    let mut table = transaction.open_table(JOB_NAMES)?;
+    let Some((count, newest)) = table.remove(name)?.map(|row| row.value()) else { return Ok(()) };
+    let newest = if newest == position { namesake } else { Some(newest) };
+    if let Some(newest) = newest {
+        // A rebuilt index has not counted the archived questions.
+        table.insert(name, (count.saturating_sub(1).max(1), newest))?;
+    }
+    Ok(())
+}
+
 pub(crate) fn indexed_size(transaction: &ReadTransaction) -> Result<u64, redb::Error> {
     let Some(table) = optional_table(transaction.open_table(JOB_NAMES_SIZE))? else { return Ok(0) };
     Ok(table.get(())?.map_or(0, |size| size.value()))

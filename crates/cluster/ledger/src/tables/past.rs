@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use wire::{codec, digest::Digest, ids::JobId, status::JobState};
 
 use super::{
-    PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES, checksum,
-    snapshot::optional_table,
+    JOBS, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES, checksum,
+    expired::has_base, snapshot::optional_table,
 };
 
 /// A retired job, and where its value is stored.
@@ -100,18 +100,12 @@ impl PastTables {
         Ok(jobs)
     }
 
-    /// Returns the oldest job whose value was not removed.
-    pub(crate) fn oldest_value(&self) -> Result<Option<PastJob>, redb::Error> {
+    /// Passes the first `count` jobs whose values were not removed to `describe`, the oldest first.
+    pub(crate) fn values<T>(&self, count: usize, describe: fn(PastJob) -> T) -> Result<Vec<T>, redb::Error> {
         let (Some(values), Some(jobs)) = (self.table(PAST_VALUES)?, self.table(PAST_JOBS)?) else {
-            return Ok(None);
+            return Ok(Vec::new());
         };
-        values.first()?.map(|(position, _)| read(&jobs, position.value())).transpose()
-    }
-
-    /// Returns whether at least `count` values were not removed.
-    pub(crate) fn has_values(&self, count: u64) -> Result<bool, redb::Error> {
-        let values = self.table(PAST_VALUES)?.map(|values| redb::ReadableTableMetadata::len(&values));
-        Ok(values.transpose()?.unwrap_or(0) >= count)
+        values.iter()?.take(count).map(|row| read(&jobs, row?.0.value()).map(describe)).collect()
     }
 
     /// Returns the outcomes of the values that were not removed. One that several jobs share comes several times.
@@ -165,11 +159,18 @@ pub(crate) fn write(
     let mut values = transaction.open_table(PAST_VALUES)?;
     let mut outcomes = transaction.open_table(PAST_OUTCOMES)?;
     let mut files = transaction.open_table(SUBMITTED_FILES)?;
+    let indexed = has_base(transaction)?.then(|| transaction.open_table(JOBS)).transpose()?;
     let mut removed = Vec::new();
     for change in changes {
         match change {
             PastChange::FileSubmitted(digest) => drop(files.insert(&digest.0, checksum(&digest.0))?),
             PastChange::Retired(job) => {
+                if let Some(indexed) = &indexed
+                    && indexed.get(&job.id.0)?.is_none()
+                {
+                    // The job has expired before it retired.
+                    continue;
+                }
                 let position = job.end_position();
                 jobs.insert(position, job.to_row().as_slice())?;
                 ends.insert(&job.id.0, position)?;
@@ -195,6 +196,21 @@ pub(crate) fn write(
         }
     }
     Ok(removed)
+}
+
+/// Deletes the rows of jobs whose values were removed.
+pub(crate) fn remove(
+    transaction: &WriteTransaction,
+    ids: impl Iterator<Item = JobId>,
+) -> Result<(), redb::Error> {
+    let mut jobs = transaction.open_table(PAST_JOBS)?;
+    let mut ends = transaction.open_table(PAST_JOB_ENDS)?;
+    for id in ids {
+        if let Some(position) = ends.remove(&id.0)? {
+            jobs.remove(position.value())?;
+        }
+    }
+    Ok(())
 }
 
 /// Deletes the tables, and the snapshot that relied on them.

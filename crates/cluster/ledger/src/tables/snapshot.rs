@@ -1,6 +1,8 @@
 //! Gives row-level read access to the database's tables as of one commit. A `Snapshot` is a read transaction,
 //! not the stored snapshot of the state that `state_snapshot.rs` writes.
 
+mod expired;
+
 use std::{
     cell::RefCell,
     collections::VecDeque,
@@ -20,10 +22,13 @@ use wire::{
 };
 
 use super::{
-    ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT_KEY, META, NODES, OUTCOME_BYTES,
-    OUTCOMES, PACKED_KEY,
+    ARCHIVES, BASE, BLOCKS, ENTRIES, EXPIRED, HEADS, JOB_ENTRIES, JOBS, JobRow, KEPT, LAYOUT_KEY, META,
+    NODES, OUTCOME_BYTES, OUTCOMES, PACKED_KEY,
     blocks::{self, BLOCK_ENTRIES, EntryBlock, PartKey},
-    checked_bytes, split_row,
+    checked_bytes,
+    expired::ExpiryRow,
+    kept::KeptBlock,
+    split_row,
 };
 use crate::{
     disk::archive_file::ArchiveFile,
@@ -63,6 +68,11 @@ pub(crate) struct Snapshot {
     outcome_bytes: Option<ReadOnlyTable<Key16, u64>>,
     blocks: Option<ReadOnlyTable<PartKey, &'static [u8]>>,
     archives: Option<ReadOnlyTable<u64, &'static str>>,
+    kept: Option<ReadOnlyTable<PartKey, &'static [u8]>>,
+    base: Option<ReadOnlyTable<PartKey, &'static [u8]>>,
+    expiry: Option<ExpiryRow>,
+    /// The last two kept blocks that were read.
+    unpacked_kept: RefCell<VecDeque<Arc<KeptBlock>>>,
     meta: ReadOnlyTable<&'static str, u32>,
     /// The last two blocks that were read. A proof also needs the block before the entry's own.
     unpacked: RefCell<VecDeque<Arc<EntryBlock>>>,
@@ -78,7 +88,14 @@ impl Snapshot {
     /// If a required table is missing or unreadable.
     pub(crate) fn new(transaction: &ReadTransaction, path: &Arc<Path>) -> Result<Self, LedgerError> {
         let failed = LedgerError::database("read", path);
+        let expiry = optional_table(transaction.open_table(EXPIRED)).map_err(&failed)?;
+        let expiry =
+            expiry.as_ref().map(ExpiryRow::read).transpose().map_err(LedgerError::database("read", path))?;
         Ok(Self {
+            kept: optional_table(transaction.open_table(KEPT)).map_err(&failed)?,
+            base: expiry.map(|_| transaction.open_table(BASE)).transpose().map_err(&failed)?,
+            expiry,
+            unpacked_kept: RefCell::default(),
             outcome_bytes: optional_table(transaction.open_table(OUTCOME_BYTES)).map_err(&failed)?,
             blocks: optional_table(transaction.open_table(BLOCKS)).map_err(&failed)?,
             archives: optional_table(transaction.open_table(ARCHIVES)).map_err(&failed)?,
@@ -132,6 +149,7 @@ impl Snapshot {
         if let Some(block) = self.unpacked(number) {
             return Ok(Some(block));
         }
+        self.check_unexpired(number * BLOCK_ENTRIES)?;
         let archive = if number == 0 { None } else { self.archive_paths(number, 1)?.pop() };
         let archive = archive.map(|path| self.open_archive(path)).transpose()?;
         let stored = match (&archive, &self.blocks) {
@@ -191,8 +209,15 @@ impl Snapshot {
     }
 
     pub(crate) fn first_unarchived_block(&self) -> Result<u64, LedgerError> {
-        let Some(table) = &self.archives else { return Ok(1) };
-        self.read(|| Ok(table.last()?.map_or(0, |(last, _)| last.value()) + 1))
+        let first = (self.base() / BLOCK_ENTRIES).max(1);
+        let Some(table) = &self.archives else { return Ok(first) };
+        self.read(|| Ok(table.last()?.map_or(first, |(last, _)| last.value() + 1)))
+    }
+
+    /// Returns the block after the first archive that ends at `block` or later.
+    pub(crate) fn archive_end(&self, block: u64) -> Result<Option<u64>, LedgerError> {
+        let Some(table) = &self.archives else { return Ok(None) };
+        self.read(|| Ok(table.range(block..)?.next().transpose()?.map(|(last, _)| last.value() + 1)))
     }
 
     pub(crate) fn layout(&self) -> Result<Option<u32>, LedgerError> {
@@ -251,9 +276,18 @@ impl Snapshot {
     /// Like `entry`, but also returns the canonical bytes.
     pub(crate) fn entry_with_bytes(&self, position: u64) -> Result<(Entry, Vec<u8>), LedgerError> {
         let bytes = self.leaf(position)?;
+        Ok((self.decode(position, &bytes)?, bytes))
+    }
+
+    pub(crate) fn decode(&self, position: u64, bytes: &[u8]) -> Result<Entry, LedgerError> {
         // These are the bytes that were written, so there is no need to re-encode the entry and compare.
-        let entry = codec::decode("ledger entry", &bytes, bytes.len());
-        Ok((entry.map_err(|error| self.damaged(format!("entry {position} cannot be read: {error}")))?, bytes))
+        let entry = codec::decode("ledger entry", bytes, bytes.len());
+        entry.map_err(|error| self.damaged(format!("entry {position} cannot be read: {error}")))
+    }
+
+    /// Returns whether the database itself has a job's index row.
+    pub(crate) fn has_job(&self, job: JobId) -> Result<bool, LedgerError> {
+        self.read(|| Ok(self.jobs.get(&job.0)?.is_some()))
     }
 
     /// Returns a job's index row, searching the archives if necessary.
@@ -321,9 +355,12 @@ impl Snapshot {
         run.ok_or_else(|| self.damaged(format!("its index lacks entry {number} of job {job}")))
     }
 
-    /// Returns the number of inner nodes, whether stored or implied by packed blocks.
+    /// Returns the number of inner nodes that the entries since the base complete, whether stored or implied by packed
+    /// blocks.
     pub(crate) fn nodes_count(&self) -> Result<u64, LedgerError> {
-        Ok(self.read(|| self.nodes.len())?.saturating_add(self.packed_blocks()? * (BLOCK_ENTRIES - 2)))
+        let stored = self.read(|| self.nodes.len())?.saturating_sub(self.nodes_before_base()?);
+        let packed = self.packed_blocks()?.saturating_sub(self.base() / BLOCK_ENTRIES);
+        Ok(stored.saturating_add(packed * (BLOCK_ENTRIES - 2)))
     }
 
     pub(crate) fn outcome_rows(&self, job: JobId) -> Result<OutcomeRows<'static>, LedgerError> {
@@ -364,6 +401,12 @@ impl Snapshot {
         {
             return checked.map_err(|damage| self.damaged(damage.to_string()));
         }
+        if self.unpacked(position / BLOCK_ENTRIES).is_none()
+            && let Some(kept) = self.kept_block(position / BLOCK_ENTRIES)?
+            && let Some(bytes) = kept.entries.get(&position)
+        {
+            return Ok(bytes.to_vec());
+        }
         let block = self.block(position / BLOCK_ENTRIES)?;
         block
             .map(|block| block.entry(position).to_vec())
@@ -399,7 +442,11 @@ impl NodeStore for Snapshot {
             self.read(|| Ok(self.nodes.get(number)?.map(|node| Digest(*node.value()))))?
         };
         let digest = match (digest, blocks::block_of_node(number)) {
-            (None, Some(block)) => self.block(block)?.and_then(|block| block.node(number)),
+            (None, Some(block)) => match self.kept_block(block)?.and_then(|kept| kept.node(number)) {
+                None => self.block(block)?.and_then(|block| block.node(number)),
+                digest => digest,
+            },
+            (None, None) => self.check_node_unexpired(number).map(|()| None)?,
             (digest, _) => digest,
         };
         digest.ok_or_else(|| self.damaged(format!("node {number} of its tree is missing")))

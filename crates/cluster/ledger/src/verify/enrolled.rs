@@ -29,7 +29,7 @@ impl Enrolled {
         }
     }
 
-    fn enrol(&mut self, enrolment: &Enrolment, faults: &mut Vec<String>) {
+    pub(super) fn enrol(&mut self, enrolment: &Enrolment, faults: &mut Vec<String>) {
         let Enrolment { worker, operator, engines, .. } = enrolment;
         Self::check_key("worker", worker, faults);
         if engines.is_empty() {

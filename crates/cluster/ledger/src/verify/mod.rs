@@ -6,15 +6,17 @@
 
 mod ballots;
 mod enrolled;
+mod kept;
 mod key_changes;
 mod rules;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use job::outcome::Outcome;
 use record::ledger::{Entry, Record};
 use wire::{
     digest::Digest,
+    expiry::ExpiredEntries,
     head::SignedHead,
     identity::NodeId,
     ids::JobId,
@@ -49,7 +51,12 @@ pub struct LedgerFindings {
     pub key_changes: Vec<LedgerKeyChange>,
     /// The last signed head, or `None` if it is unreadable.
     pub head: Option<SignedHead>,
+    /// The number of entries that were read.
     pub entries: u64,
+    /// What has expired, and so was not checked. The state at the base rests on the coordinator's signature.
+    pub expired: Option<ExpiredEntries>,
+    /// The number of entries before the base that are kept.
+    pub kept_entries: u64,
     /// The timestamps of the first and the last entry, in Unix milliseconds.
     pub from_to_ms: (u64, u64),
     /// The number of tree nodes compared, including leaves.
@@ -111,6 +118,8 @@ pub fn verify(
         key_changes: Vec::new(),
         head: None,
         entries: 0,
+        expired: snapshot.expired(),
+        kept_entries: 0,
         from_to_ms: (0, 0),
         nodes: 0,
         heads: 0,
@@ -136,6 +145,7 @@ pub fn verify(
         unchecked: Vec::new(),
         missing_files: Vec::new(),
         runs: 0,
+        index: BTreeMap::new(),
     };
     guarded(reader.path(), || verifier.run(acknowledged, on_progress))
 }
@@ -153,6 +163,8 @@ struct LedgerVerifier<'a> {
     signatures: Signatures,
     /// The number of index rows that pointed to an entry.
     runs: u64,
+    /// The rows that the index should have, one for each job whose submission was read.
+    index: BTreeMap<JobId, JobRow>,
     /// Entries whose ballots are still to be checked.
     unchecked: Vec<(u64, Entry)>,
     /// The missing attached files, each with the position and id of the job that names it.
@@ -176,13 +188,20 @@ impl LedgerVerifier<'_> {
             Err(error) => self.found.fault(None, error.to_string()),
         }
         self.found.head = self.heads.back().copied();
-        if let Some(acknowledged) = acknowledged.filter(|mark| !self.heads.contains(mark)) {
+        let base = self.snapshot.base();
+        if let Some(acknowledged) =
+            acknowledged.filter(|mark| mark.head.tree.size > base && !self.heads.contains(mark))
+        {
             let size = acknowledged.head.tree.size;
             let index = self.heads.partition_point(|signed| signed.head.tree.size <= size);
             self.heads.insert(index, *acknowledged);
         }
         let size = self.snapshot.last_position()?.map_or(0, |last| last + 1);
-        for position in 0..size {
+        if let Err(error) = self.begin_at_base() {
+            self.found.fault(None, format!("nothing further was checked, because {error}"));
+            return Ok(self.summary());
+        }
+        for position in base..size {
             if !self.entry(position) {
                 self.found.fault(position, "it is missing, and nothing after it was checked");
                 break;
@@ -251,13 +270,22 @@ impl LedgerVerifier<'_> {
         }
         let from = if position == 0 { entry.at_ms } else { self.found.from_to_ms.0 };
         self.found.from_to_ms = (from, entry.at_ms);
-        for what in self.rules.check_entry(&entry) {
+        for what in self.rules.check_entry(position, &entry) {
             self.found.fault(position, what);
         }
-        self.found.note_key_change(position, &self.rules.state.members().keys);
+        match &entry.record {
+            Record::KeyChanged(_) => self.found.note_key_change(position, &self.rules.state.members().keys),
+            Record::Submitted(submitted) => {
+                self.index.entry(submitted.job).or_default();
+            }
+            _ => {}
+        }
         if let Some(job) = entry.record.job()
-            && let Some(number) = self.rules.state.job(job).map(|job| job.entries - 1)
+            && let Some(row) = self.index.get_mut(&job)
         {
+            let number = row.entries;
+            row.entries += 1;
+            row.over |= matches!(entry.record, Record::Over { .. });
             match self.snapshot.job_run(job, number) {
                 Ok(run) if position.checked_sub(run.position) == number.checked_sub(run.number) => {
                     self.runs += u64::from(run.number == number);
@@ -327,23 +355,19 @@ impl LedgerVerifier<'_> {
         if let Some(keys) = &self.keys {
             self.found.compare_key_changes(keys, &self.rules.state.members().keys);
         }
+        self.check_needs();
         self.check_index();
         self.check_outcomes();
     }
 
     fn check_index(&mut self) {
-        let expected: Vec<_> = self
-            .rules
-            .state
-            .jobs()
-            .map(|(id, job)| (id, JobRow { entries: job.entries, over: job.end.is_some() }))
-            .collect();
+        let expected = Vec::from_iter(self.index.clone());
         let index = self.snapshot.whole_index();
         if index.as_ref().is_ok_and(|(rows, _)| *rows != expected) {
             self.found.fault(None, "the index of jobs does not match the entries");
         }
         // The leaves are stored with the entries, so only the inner nodes are counted here.
-        let inner_nodes = self.found.nodes.saturating_sub(self.found.entries);
+        let inner_nodes = self.found.nodes.saturating_sub(self.found.entries - self.found.kept_entries);
         for (what, held, expected) in [
             ("nodes", self.snapshot.nodes_count(), inner_nodes),
             ("rows of the index", index.map(|(_, runs)| runs), self.runs),
@@ -381,7 +405,7 @@ impl LedgerVerifier<'_> {
     fn summary(mut self) -> LedgerFindings {
         self.found.ballots = self.signatures.ballots;
         self.found.signatures = self.signatures.verified;
-        self.found.jobs = self.rules.state.jobs().count() as u64;
+        self.found.jobs = self.index.len() as u64;
         self.found.verdicts = self.rules.verdicts;
         self.found.corrections = self.rules.state.jobs().map(|(_, job)| job.corrections).sum();
         self.found

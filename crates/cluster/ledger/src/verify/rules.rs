@@ -14,7 +14,8 @@ use job::{
 };
 use record::{
     ledger::{Decided, Entry, Record, Submitted},
-    state::State,
+    participation::{Participation, ParticipationError},
+    state::{RuleViolation, State},
     verdict::Verdict,
 };
 use wire::{
@@ -25,10 +26,13 @@ use wire::{
 };
 
 use super::enrolled::Enrolled;
+use crate::tables::base::LedgerBase;
 
 #[derive(Debug)]
 pub(super) struct RuleChecker {
     pub(super) state: State,
+    /// The position of the first entry that is applied to the state.
+    base: u64,
     enrolled: Enrolled,
     jobs: BTreeMap<JobId, JobRules>,
     /// The numbers of accepted, undecided and failed tasks.
@@ -47,20 +51,64 @@ impl RuleChecker {
     pub(super) fn new() -> Self {
         Self {
             state: State::unbounded(),
+            base: 0,
             enrolled: Enrolled::default(),
             jobs: BTreeMap::new(),
             verdicts: [0; 3],
         }
     }
 
-    /// Applies the next entry and returns its faults.
-    pub(super) fn check_entry(&mut self, entry: &Entry) -> Vec<String> {
+    pub(super) fn at_base(base: LedgerBase) -> Self {
+        let mut enrolled = Enrolled::default();
+        for enrolment in base.enrolments() {
+            enrolled.enrol(enrolment, &mut Vec::new());
+        }
+        // A job whose submission has expired may have verdicts after the base.
+        let policies =
+            base.state.jobs().filter_map(|(id, job)| Some((id, job.votes.as_ref()?.policy.clone())));
+        let jobs =
+            policies.map(|(id, policy)| (id, JobRules { policy, plan: None, task_ids: BTreeMap::new() }));
+        Self {
+            jobs: jobs.collect(),
+            base: base.state.size(),
+            state: base.state.into_unbounded(),
+            enrolled,
+            verdicts: [0; 3],
+        }
+    }
+
+    /// Applies an entry to the state. Of an entry before the base, only a writer's signature can be checked.
+    fn violations(&mut self, position: u64, entry: &Entry) -> Vec<RuleViolation> {
+        if position < self.base {
+            let Record::Participation(participation) = &entry.record else { return Vec::new() };
+            return match &**participation {
+                Participation::Signed(signed) if !signed.is_authentic() => {
+                    vec![ParticipationError::Signature(signed.participant()).into()]
+                }
+                _ => Vec::new(),
+            };
+        }
+        let mut violations = self.state.apply(entry);
+        if self.base > 0 && !matches!(entry.record, Record::Decided(_) | Record::Over { .. }) {
+            // The base does not know the jobs that had retired before it.
+            violations.retain(|violation| match violation {
+                RuleViolation::UnknownJob(job) | RuleViolation::NoValueToRemove(job) => {
+                    self.state.job(*job).is_some()
+                }
+                _ => true,
+            });
+        }
+        violations
+    }
+
+    /// Takes the next entry that has not expired, and returns its faults.
+    pub(super) fn check_entry(&mut self, position: u64, entry: &Entry) -> Vec<String> {
         let mut faults = Vec::new();
-        if matches!(entry.record, Record::Founded { .. }) != (self.state.size() == 0) {
+        if matches!(entry.record, Record::Founded { .. }) != (position == 0) {
             faults.push("a ledger is founded by its first entry, and by no other".to_owned());
         }
         self.enrolled.check_record(&entry.record, &mut faults);
-        faults.extend(self.state.apply(entry).iter().map(ToString::to_string));
+        faults.extend(self.violations(position, entry).iter().map(ToString::to_string));
         match (&entry.record, entry.record.job().and_then(|job| self.jobs.get_mut(&job))) {
             (Record::Submitted(submitted), _) => self.submitted(submitted, &mut faults),
             (Record::Decided(decided), Some(job)) => {
@@ -97,7 +145,9 @@ impl RuleChecker {
             faults.push("the policy is not the one that the job's text asks for".to_owned());
         }
         let job = JobRules { policy: submitted.policy.clone(), plan: None, task_ids: BTreeMap::new() };
-        self.jobs.entry(submitted.job).or_insert(job);
+        if self.jobs.entry(submitted.job).or_insert(job).policy != submitted.policy {
+            faults.push("the job is known with another policy".to_owned());
+        }
     }
 
     /// Plans a submitted job with its expression `file`, if its voting rule depends on the plan.

@@ -107,7 +107,7 @@ fn archived_entries_are_read_proven_verified_and_copied() {
     );
     reader.copy_to(fs::File::create_new(copy.path().join(DATABASE_FILE)).expect("a file")).expect("writable");
     append(&mut ledger, &whole_job(2, 200)[..200]);
-    assert_eq!(moved(u64::MAX), 0, "an open job stays");
+    assert_eq!(moved(u64::MAX), 92, "the last questions move, and the open job stays");
     drop((ledger, reader));
     assert_eq!(faults(state.path()), "");
     assert!(database_bytes(state.path()) < bytes_before);

@@ -98,15 +98,21 @@ fn after_power_cut(synced: &Images, pending: &[DiskOperation], rng: &mut SplitMi
 }
 
 /// Crashes at `points` points of a run. Each point is tried twice: with all pending writes on the disk, and
-/// with a random subset.
-fn crash(run: &RecordedRun, points: usize, seed: usize) -> usize {
+/// with a random subset. `check` gets the files, the acknowledged size, and the number of the operation.
+pub(crate) fn for_each_crash(
+    start: &Images,
+    operations: &[DiskOperation],
+    points: usize,
+    seed: usize,
+    mut check: impl FnMut(Images, u64, usize),
+) -> usize {
     let mut rng = SplitMix64(seed as u64);
-    let stride = (run.operations.len() / points).max(1);
-    let mut synced = run.start.clone();
+    let stride = (operations.len() / points).max(1);
+    let mut synced = start.clone();
     let mut pending: Vec<DiskOperation> = Vec::new();
     let mut acknowledged = 1;
     let mut crashes = 0;
-    for (number, operation) in run.operations.iter().enumerate() {
+    for (number, operation) in operations.iter().enumerate() {
         match operation {
             DiskOperation::Sync { file: of } => {
                 let is_of = |operation: &DiskOperation| operation.file() == Some(*of);
@@ -122,13 +128,19 @@ fn crash(run: &RecordedRun, points: usize, seed: usize) -> usize {
                 replay(&mut whole, operation);
             }
             for files in [whole, after_power_cut(&synced, &pending, &mut rng)] {
-                check(run, files, acknowledged, number);
+                check(files, acknowledged, number);
                 crashes += 1;
             }
         }
     }
-    println!("{crashes} crashes in {} operations on the disk", run.operations.len());
+    println!("{crashes} crashes in {} operations on the disk", operations.len());
     crashes
+}
+
+fn crash(run: &RecordedRun, points: usize, seed: usize) -> usize {
+    for_each_crash(&run.start, &run.operations, points, seed, |files, acknowledged, number| {
+        check(run, files, acknowledged, number)
+    })
 }
 
 fn check(run: &RecordedRun, files: Images, acknowledged: u64, number: usize) {

@@ -6,6 +6,7 @@ mod certificate;
 mod crash;
 mod damage;
 mod disk;
+mod expiry;
 mod fixtures;
 mod keys;
 mod participants;

@@ -102,6 +102,12 @@ fn writes(owner: u8, key: &str, epoch: u64) -> Vec<Entry> {
     vec![signed(&batch(owner, 1, &[(key, epoch)])), agreed(owner, key, "grass", 1)]
 }
 
+/// Ada and Bea join, and Bea writes and leaves.
+pub(crate) fn written_by_a_departed_owner() -> Vec<Entry> {
+    let left = leaves(BEA, &[shard(HashRange::ALL, ADA, None, BEA_LEAVES + 2)]);
+    [shared(), writes(BEA, HIGH_KEY, BEA_JOINS), vec![left]].concat()
+}
+
 fn state_after(entries: &[Entry]) -> State {
     let mut state = State::default();
     let founded = entry(Record::Founded { coordinator: key().node_id(), version: 1 });

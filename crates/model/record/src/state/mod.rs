@@ -2,7 +2,8 @@
 //!
 //! [`State::apply`] is the only function that changes the state. Every coordinator calls it for every
 //! committed entry. The leader also has a second copy of the state, to which it applies each entry on
-//! proposing it. A deposed leader discards that copy. A snapshot is the serialised state.
+//! proposing it. A deposed leader discards that copy. A snapshot is the serialised state. So is the base
+//! of a ledger whose first entries have expired, which nothing can rebuild: later versions must read this encoding.
 //!
 //! Ballots are recorded only with their verdict or after it, so the state has no open votes and no leases. A
 //! new leader leases every task that has no verdict.
@@ -117,7 +118,13 @@ impl State {
     /// Returns a state that retains every task and every job, for `ledger verify`.
     #[must_use]
     pub fn unbounded() -> Self {
-        Self { is_unbounded: true, ..Self::default() }
+        Self::default().into_unbounded()
+    }
+
+    /// Returns this state, which from now on retains every task and every job.
+    #[must_use]
+    pub fn into_unbounded(self) -> Self {
+        Self { is_unbounded: true, ..self }
     }
 
     /// Applies the next entry and returns the rules that it violates. A valid ledger violates none.

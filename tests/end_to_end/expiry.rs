@@ -1,0 +1,204 @@
+//! Tests a ledger with a limit: old entries expire, and members, standbys, backups, values and jobs keep working.
+
+use std::{fs, path::Path, process::Output};
+
+use client::{Client, Target, exit::CommandError};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use quorate_tests::{
+    cluster::{Cluster, last_json},
+    group::CoordinatorGroup,
+    process::{Process, command, printed, run, succeeds, until},
+};
+use record::agreed::Proposal;
+use transport::identity;
+
+pub(crate) const LIMIT: &str = "1MB";
+pub(crate) const LIMIT_KEY: &str = "cluster/keep-ledger";
+/// What a coordinator logs after a round of the expiry, and before it replaces its ledger.
+pub(crate) const HAVE_EXPIRED: &str = "entries have expired";
+pub(crate) const IS_REPLACED: &str = "fetching what is kept";
+/// The values of a flood exceed [`LIMIT`], and also what Raft's log keeps for a member that is away.
+const FLOOD_WRITES: u32 = 1500;
+const VALUE_BYTES: usize = 3000;
+const SEARCH: &str = "first(p in 4000.. if is_prime(p): powmod(2, p - 1, p^2) == 1)";
+
+/// Returns a text that does not compress.
+fn noise(seed: u32, length_bytes: usize) -> String {
+    let mut bytes = vec![0; length_bytes / 4 * 3];
+    blake3::Hasher::new().update(&seed.to_le_bytes()).finalize_xof().fill(&mut bytes);
+    data_encoding::BASE64.encode(&bytes)
+}
+
+fn write_values(addresses: &str, state_dir: &Path, count: u32, keys: u32) -> Result<(), CommandError> {
+    let target = Target::of_owner(addresses.to_owned(), &identity::load_or_create(state_dir)?, None);
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
+        let client = &Client::connect(&target).await?;
+        let write = |number: u32| async move {
+            let value = Some(noise(number, VALUE_BYTES));
+            client
+                .propose(Proposal { key: format!("flood/{}", number % keys), value, if_version: None })
+                .await
+                .map(drop)
+        };
+        stream::iter(0..count).map(Ok).try_for_each_concurrent(32, write).await
+    })
+}
+
+/// Overwrites a few keys until all earlier entries are due to expire.
+pub(crate) fn flood(group: &CoordinatorGroup) {
+    let addresses = [0, 1, 2].map(|member| group.address(member)).join(",");
+    until(|| write_values(&addresses, &group.state_dir(0), FLOOD_WRITES, 4), Result::is_ok).expect("checked");
+}
+
+fn flood_alone(cluster: &Cluster) {
+    write_values(cluster.address(), &cluster.state_dir(), FLOOD_WRITES / 2, 4).expect("the writes are taken");
+}
+
+fn locally(state_dir: &Path, arguments: &[&str]) -> Output {
+    let folder = state_dir.parent().expect("a folder of the test");
+    run(command("coordinator").args(arguments).arg("--state-dir").arg(state_dir).current_dir(folder))
+}
+
+pub(crate) fn size(state_dir: &Path) -> u64 {
+    last_json(&succeeds(&locally(state_dir, &["ledger", "head"])))["head"]["tree"]["size"]
+        .as_u64()
+        .expect("a size")
+}
+
+/// Waits until a coordinator has a sound ledger whose base is beyond `position`.
+pub(crate) fn wait_for_base(state_dir: &Path, position: u64) {
+    let verify = || {
+        serde_json::from_slice::<serde_json::Value>(
+            &locally(state_dir, &["ledger", "verify", "--json"]).stdout,
+        )
+        .ok()
+    };
+    until(verify, |verified| {
+        verified
+            .as_ref()
+            .is_some_and(|it| it["sound"] == true && it["found"]["expired"]["base"].as_u64() > Some(position))
+    });
+}
+
+fn assert_expired(output: &Output) {
+    assert!(
+        !output.status.success() && printed(output).contains("expired under `keep-ledger`"),
+        "{output:?}"
+    );
+}
+
+fn verify_certificate(folder: &Path, results: &str) -> Output {
+    run(command("coordinator").arg("verify").arg(folder.join(results).join("certificate.quorate")))
+}
+
+#[test]
+fn members_return_and_join_after_their_entries_have_expired_beside_an_open_search() {
+    let mut group = CoordinatorGroup::start(3);
+    group.kill(2);
+    let workers = group.workers(&["ada", "bea", "cai"]);
+    fs::write(group.folder().join("endless.txt"), SEARCH).expect("writable");
+    fs::write(group.folder().join("list.txt"), "2 + 2 == 4\n").expect("writable");
+    succeeds(&group.run_client(&["propose", "team/leader", "ada"]));
+    succeeds(&group.run_client(&["submit", "list.txt", "--out", "first"]));
+    succeeds(&group.run_client(&["submit", "--detach", "endless.txt"]));
+    until(|| printed(&group.run_client(&["status"])), |status| status.contains("up to p = "));
+    drop(workers);
+    succeeds(&group.run_client(&["propose", LIMIT_KEY, LIMIT]));
+    flood(&group);
+    let early = size(&group.state_dir(0));
+    flood(&group);
+    (0..2).for_each(|member| wait_for_base(&group.state_dir(member), early));
+
+    group.serve(2, &[]);
+    group.process(2).wait_until_printed(IS_REPLACED);
+    group.grow();
+    for member in [2, 3] {
+        wait_for_base(&group.state_dir(member), early);
+        let lead = || group.run_client(&["members", "lead", group.address(member)]);
+        until(lead, |output| output.status.success());
+        until(|| group.leader(), |leader| *leader == member);
+        assert_eq!(succeeds(&group.run_client(&["get", "team/leader"])), "ada");
+        succeeds(&group.run_client(&["result", "list", "--out", "again"]));
+        succeeds(&verify_certificate(group.folder(), "again"));
+    }
+    succeeds(&verify_certificate(group.folder(), "first"));
+    succeeds(&group.run_client(&["abandon", "endless"]));
+    let result = printed(&group.run_client(&["result", "endless", "--out", "search"]));
+    let verified = printed(&verify_certificate(group.folder(), "search"));
+    assert!(verified.contains("up to p = "), "{result}\n{verified}");
+}
+
+#[test]
+fn what_has_expired_is_told_as_expired_and_a_standby_and_a_backup_go_on() {
+    let mut cluster = Cluster::start();
+    let state_dir = cluster.state_dir();
+    succeeds(&locally(&state_dir, &["backup", "standby"]));
+    let workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    fs::write(cluster.folder().join("list.txt"), "2 + 2 == 4\n").expect("writable");
+    succeeds(&cluster.run_client(&["propose", "team/leader", "ada"]));
+    succeeds(&cluster.run_client(&["submit", "list.txt", "--out", "saved"]));
+    succeeds(&cluster.run_client(&["forget", "list"]));
+    drop(workers);
+    flood_alone(&cluster);
+    assert!(
+        !succeeds(&locally(&state_dir, &["ledger", "verify"])).contains("expired"),
+        "nothing expires unasked"
+    );
+    assert!(printed(&cluster.run_client(&["propose", LIMIT_KEY, "10kB"])).contains("at least 1.0 MB"));
+    succeeds(&cluster.run_client(&["propose", LIMIT_KEY, LIMIT]));
+    cluster.coordinator().wait_for(HAVE_EXPIRED);
+
+    until(|| printed(&cluster.run_client(&["status"])), |status| status.contains("have expired"));
+    for job in ["list", "older", &"0".repeat(32)] {
+        assert_expired(&cluster.run_client(&["result", job]));
+        assert_expired(&locally(&state_dir, &["ledger", "show", "--job", job]));
+    }
+    let compared = locally(&state_dir, &["ledger", "consistency", "200", &size(&state_dir).to_string()]);
+    assert_expired(&compared);
+    assert_ne!(compared.status.code(), Some(1), "this is no fork");
+    for arguments in [&["ledger", "show"][..], &["ledger", "export", "-"], &["ledger", "verify"]] {
+        let output = locally(&state_dir, arguments);
+        assert!(output.status.success() && printed(&output).contains("have expired"), "{arguments:?}");
+    }
+    succeeds(&verify_certificate(cluster.folder(), "saved"));
+    until(|| fs::read_dir(state_dir.join("ledger.files")).expect("a folder").count(), |files| *files == 0);
+
+    let mut serve = command("coordinator");
+    serve.args(["serve", "--log", "info", "--state-dir", "standby", "--standby-of", cluster.address()]);
+    let mut standby = Process::start(serve.current_dir(cluster.folder()));
+    standby.wait_for("standing by");
+    let early = size(&state_dir);
+    flood_alone(&cluster);
+    until(|| size(&cluster.folder().join("standby")), |copied| *copied == size(&state_dir));
+    standby.interrupt();
+    assert_eq!(standby.wait().0, Some(0));
+    succeeds(&locally(&state_dir, &["backup", "copy"]));
+    for copy in ["standby", "copy"] {
+        cluster.replace_coordinator(copy);
+        assert_eq!(succeeds(&cluster.run_client(&["get", "team/leader"])), "ada");
+        wait_for_base(&cluster.folder().join(copy), early);
+    }
+}
+
+#[test]
+fn when_needed_entries_fill_the_limit_the_oldest_jobs_go_and_then_writes_are_refused() {
+    let mut cluster = Cluster::start_with(&["--keep-ledger", LIMIT]);
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    for name in ["older.txt", "newest.txt"] {
+        fs::write(cluster.folder().join(name), "2 + 2 == 4\n").expect("writable");
+        succeeds(&cluster.run_client(&["submit", name]));
+    }
+    flood_alone(&cluster);
+    wait_for_base(&cluster.state_dir(), 0);
+    succeeds(&cluster.run_client(&["result", "older"]));
+
+    let fill =
+        || write_values(cluster.address(), &cluster.state_dir(), 400, 400).map_err(|error| error.to_string());
+    let refusal = until(fill, Result::is_err).expect_err("checked");
+    assert!(refusal.contains("cannot expire") && refusal.contains(LIMIT_KEY), "{refusal}");
+    until(|| printed(&cluster.run_client(&["result", "older"])), |said| said.contains("has expired"));
+    succeeds(&cluster.run_client(&["result", "newest"]));
+    succeeds(&cluster.run_client(&["get", "flood/0"]));
+    succeeds(&cluster.run_client(&["propose", LIMIT_KEY, "100MB"]));
+    until(|| cluster.run_client(&["propose", "team/leader", "ada"]), |output| output.status.success());
+}
