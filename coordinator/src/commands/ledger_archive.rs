@@ -14,7 +14,7 @@ use super::ledger_view;
 use crate::{
     arguments::LedgerArchive,
     exit::{CommandError, DONE},
-    server::state,
+    server::{room::ballast, state},
 };
 
 pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandError> {
@@ -36,6 +36,7 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
     let key = key.ok_or_else(|| {
         CommandError::Input(format!("the coordinator's key is missing in {}", state_dir.display()))
     })?;
+    ballast::drop_if_full(&state_dir);
     let archived = match Ledger::open(&state_dir, &key, Durability::Synced) {
         Err(in_use @ LedgerError::InUse { .. }) => {
             let client = ledger_view::connect(&arguments.state, in_use).await?;

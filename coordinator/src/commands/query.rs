@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use cli::byte_size::ByteSize;
 use record::state::RECENT_JOBS_MAX;
-use wire::status::ResultsUsage;
+use wire::{disk::DiskFigures, health::Health, status::ResultsUsage};
 
 use super::{members, session};
 use crate::{
@@ -22,6 +22,7 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
     // The jobs are listed even if the coordinator does not report its disk usage.
     let usage = if arguments.json { None } else { client.disk_usage().await.ok() };
     let members = if arguments.json { Vec::new() } else { client.members().await.unwrap_or_default() };
+    let health = if arguments.json { Health::default() } else { client.health().await.unwrap_or_default() };
     if !arguments.json {
         session::print_warnings(&client).await;
     }
@@ -36,11 +37,35 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
             println!("these are the last {RECENT_JOBS_MAX} finished jobs; --all lists older ones too");
         }
     }
+    print_room(&health);
     usage.iter().for_each(print_disk_usage);
     if !members.is_empty() {
         members::print(&members);
     }
     Ok(ExitCode::from(DONE))
+}
+
+/// Prints this coordinator's disk, and that of each member which has less than half as much room.
+fn print_room(health: &Health) {
+    let Some(own) = &health.disk else { return };
+    println!("{}", room_text(own));
+    for (address, disk) in &health.member_disks {
+        if disk.room_bytes() < own.room_bytes() / 2 {
+            println!("at {address} {}", room_text(disk));
+        }
+    }
+}
+
+fn room_text(disk: &DiskFigures) -> String {
+    let reusable = match disk.reusable_bytes {
+        0 => String::new(),
+        bytes => format!(" ({} of it free for new entries)", ByteSize(bytes)),
+    };
+    format!(
+        "the ledger takes {}{reusable}, and {} of room is left",
+        ByteSize(disk.ledger_bytes),
+        ByteSize(disk.room_bytes())
+    )
 }
 
 fn print_disk_usage(usage: &ResultsUsage) {

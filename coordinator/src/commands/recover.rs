@@ -25,7 +25,7 @@ use crate::{
             asking::{AskedCoordinator, ReportSurvey},
         },
     },
-    server::{ServeError, state},
+    server::{ServeError, room::ballast, state},
 };
 
 const ANSWER_BYTES_MAX: u64 = 64;
@@ -55,6 +55,7 @@ pub(super) async fn run(arguments: Recover) -> Result<ExitCode, CommandError> {
     }
     let _lock = state_lock::lock_state_dir(&state_dir)
         .map_err(|_| refused("is in use; stop the coordinator or peer on this machine first"))?;
+    ballast::drop_if_full(&state_dir);
     let survivor = Survivor::read(&state_dir, &key)?
         .ok_or_else(|| refused("belongs to no group, so there is nothing to recover; start it as usual"))?;
     let certificates = arguments.state.certificates.files()?.map(CertificateFiles::from);

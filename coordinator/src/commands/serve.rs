@@ -19,7 +19,7 @@ use crate::{
         own_address,
         recovery::{address_before_recovery, returning},
     },
-    server::{self, ServeError, ServerOptions, state},
+    server::{self, ServeError, ServerOptions, room::ballast, state},
 };
 
 pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> {
@@ -39,6 +39,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     identity::create_directory(&state_dir).map_err(ServeError::state(&state_dir))?;
     // Lock the state directory before changing anything in it.
     let _lock = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
+    ballast::drop_if_full(&state_dir);
     if let Some(given) = &arguments.join {
         let token = Token::from_text(&secret::read(given)?);
         let token = token.map_err(|error| CommandError::Input(error.to_string()))?;

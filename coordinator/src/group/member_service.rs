@@ -54,6 +54,7 @@ use crate::server::{
     local_ledger::LocalLedger,
     member_group::{AdmittedPeer, MemberChangeError, MemberFuture, MemberGroup, RotationError},
     outcomes::AcceptedOutcomes,
+    room::RoomGate,
 };
 
 /// The maximum number of concurrent requests per member.
@@ -100,6 +101,7 @@ pub(super) struct MemberService {
     join_requests: mpsc::Sender<()>,
     pub(super) role: watch::Receiver<CoordinatorRole>,
     pub(super) health: watch::Sender<Health>,
+    room: RoomGate,
     /// Whether the last answer of every other member said that it can decode the entries about units.
     pub(super) members_read_units: AtomicBool,
     /// Whether the last answer of some member said that it cannot decode the entries about participants.
@@ -133,6 +135,7 @@ impl MemberService {
             join_requests,
             role,
             health: watch::Sender::default(),
+            room: RoomGate::default(),
             members_read_units: AtomicBool::new(false),
             has_member_without_participants: AtomicBool::new(false),
             roster,
@@ -294,6 +297,7 @@ impl MemberService {
         GroupResponse::Probed {
             now_ms: unix_now_ms(),
             moved_to: moved.map(|moved| moved.address),
+            disk: self.health.borrow().disk,
             reads_units: true,
             reads_participants: true,
             tcp: self.tcp.own_tcp(),
@@ -654,6 +658,10 @@ impl MemberGroup for MemberService {
 
     fn health(&self) -> Health {
         self.health.borrow().clone()
+    }
+
+    fn room(&self) -> &RoomGate {
+        &self.room
     }
 
     fn none_rejects_participants(&self) -> bool {

@@ -57,7 +57,6 @@ mod tcp_entries;
 
 pub use lifecycle::CoordinatorConfig;
 pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
-pub(crate) use monitor::free_bytes;
 pub use restart::start;
 pub use standalone::overlay_log;
 pub(crate) use steward::reach::is_listed_as_revoked;

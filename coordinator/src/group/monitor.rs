@@ -3,7 +3,10 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -14,9 +17,10 @@ use tokio::{
     task::JoinSet,
     time::{Instant, sleep, timeout},
 };
-use tracing::warn;
+use tracing::{debug, warn};
 use transport::task;
 use wire::{
+    disk::DiskFigures,
     group::{GroupRequest, GroupResponse},
     health::Health,
 };
@@ -30,19 +34,27 @@ use crate::server::{
     core::{CoreEvent, CoreRequest},
     history::KnownEntries,
     member_group::MemberGroup,
+    room::{
+        ballast,
+        measure::{PageCount, disk_figures},
+    },
 };
 
 const PERIOD: Duration = Duration::from_millis(500);
 const ARCHIVE_PERIOD: Duration = Duration::from_secs(2);
+const PAGE_COUNT_PERIOD: Duration = Duration::from_secs(1);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A member counts as away after its probes have failed for this long.
 const AWAY_AFTER: Duration = Duration::from_secs(2);
 
 /// Runs until it is dropped. The loops are separate so that a stalled disk does not delay the probes.
 pub(super) async fn run(service: &MemberService, state_dir: &Path) {
+    let reusable_bytes = AtomicU64::new(0);
     tokio::join!(
         probe_members(service),
-        measure_locally(service, state_dir),
+        measure_locally(service),
+        measure_disk(service, state_dir, &reusable_bytes),
+        count_free_pages(service, &reusable_bytes),
         look_for_archives(service),
         log_warnings(service.health.subscribe())
     );
@@ -52,6 +64,7 @@ async fn probe_members(service: &MemberService) {
     let mut failing_since: BTreeMap<u64, Instant> = BTreeMap::new();
     // A member that is away counts as what it last said.
     let mut known_entries: BTreeMap<u64, KnownEntries> = BTreeMap::new();
+    let mut disks: BTreeMap<u64, Option<DiskFigures>> = BTreeMap::new();
     loop {
         sleep(PERIOD).await;
         let Some(group) = service.group() else { continue };
@@ -66,13 +79,15 @@ async fn probe_members(service: &MemberService) {
         let mut away = Vec::new();
         let mut clock_offsets_ms = BTreeMap::new();
         for (probed, member) in probes.join_all().await {
-            if let ProbeResult::Reachable { clock_offset_ms, known, tcp } = probed {
+            if let ProbeResult::Reachable { clock_offset_ms, known, tcp, disk } = probed {
+                disks.insert(member.number, disk);
                 service.tcp.record(&member.address, tcp);
                 known_entries.insert(member.number, known);
                 failing_since.remove(&member.number);
                 clock_offsets_ms.extend(clock_offset_ms.map(|offset_ms| (member.address, offset_ms)));
             } else if failing_since.entry(member.number).or_insert_with(Instant::now).elapsed() >= AWAY_AFTER
             {
+                disks.remove(&member.number);
                 away.push(member);
             }
         }
@@ -84,7 +99,10 @@ async fn probe_members(service: &MemberService) {
         service.has_member_without_participants.store(has_earlier_member, Ordering::Relaxed);
         let voters = |members: &[Member]| members.iter().filter(|member| member.votes).count();
         let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
+        let with_disk = |member: Member| Some((member.address, (*disks.get(&member.number)?)?));
+        let member_disks = other_members(&group).into_iter().filter_map(with_disk).collect();
         service.health.send_modify(|health| {
+            health.member_disks = member_disks;
             health.majority_lost = majority_lost;
             absentees::record(health, away, service.roster());
             health.clock_offsets_ms = clock_offsets_ms;
@@ -94,7 +112,12 @@ async fn probe_members(service: &MemberService) {
 
 enum ProbeResult {
     Unreachable,
-    Reachable { clock_offset_ms: Option<i64>, known: KnownEntries, tcp: Option<String> },
+    Reachable {
+        clock_offset_ms: Option<i64>,
+        known: KnownEntries,
+        tcp: Option<String>,
+        disk: Option<DiskFigures>,
+    },
 }
 
 async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
@@ -103,7 +126,7 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     let sent = Instant::now();
     let limit = PROBE_TIMEOUT + 2 * connection.round_trip_time();
     match timeout(limit, call(&connection, GroupRequest::Probe { member: group.member(), address })).await {
-        Ok(Ok(GroupResponse::Probed { now_ms, moved_to, reads_units, reads_participants, tcp })) => {
+        Ok(Ok(GroupResponse::Probed { now_ms, moved_to, disk, reads_units, reads_participants, tcp })) => {
             if let Some(address) = moved_to {
                 group.note_reached_at(member.number, address);
             }
@@ -113,33 +136,73 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
                 clock_offset_ms: is_fresh.then(|| now_ms.wrapping_sub(unix_now_ms()).cast_signed()),
                 known: KnownEntries { reads_units, reads_participants },
                 tcp,
+                disk,
             }
         }
         // A member that does not know the request ends the stream.
-        Ok(_) if connection.close_reason().is_none() => {
-            ProbeResult::Reachable { clock_offset_ms: None, known: KnownEntries::default(), tcp: None }
-        }
+        Ok(_) if connection.close_reason().is_none() => ProbeResult::Reachable {
+            clock_offset_ms: None,
+            known: KnownEntries::default(),
+            tcp: None,
+            disk: None,
+        },
         _ => ProbeResult::Unreachable,
     }
 }
 
-async fn measure_locally(service: &MemberService, state_dir: &Path) {
+async fn measure_locally(service: &MemberService) {
     loop {
-        let state_dir = state_dir.to_owned();
-        let free_disk_bytes = task::spawn_blocking(move || free_bytes(&state_dir)).await.ok().flatten();
         let oldest_question_ms = oldest_question_ms(service).await.unwrap_or(0);
         service.health.send_modify(|health| {
             health.ledger_ahead_ms = service.disk.head().head.at_ms.saturating_sub(unix_now_ms());
-            health.free_disk_bytes = free_disk_bytes;
             health.oldest_question_ms = oldest_question_ms;
         });
         sleep(PERIOD).await;
     }
 }
 
+/// Measures the disk, and shows the gate this disk and those of the other voters.
+async fn measure_disk(service: &MemberService, state_dir: &Path, reusable_bytes: &AtomicU64) {
+    loop {
+        let state_dir = state_dir.to_owned();
+        let measured = task::spawn_blocking(move || {
+            ballast::adjust(&state_dir, disk_figures(&state_dir)?);
+            disk_figures(&state_dir)
+        });
+        let disk = measured.await.ok().flatten();
+        let disk =
+            disk.map(|disk| DiskFigures { reusable_bytes: reusable_bytes.load(Ordering::Relaxed), ..disk });
+        let others = service.group().map(|group| other_members(&group)).unwrap_or_default();
+        let mut disks = service.health.borrow().member_disks.clone();
+        disks.retain(|address, _| others.iter().any(|member| member.votes && member.address == *address));
+        let own = disk.map(|disk| (service.address(), disk));
+        service.room().update(own.into_iter().chain(disks).collect());
+        service.health.send_modify(|health| {
+            health.disk = disk;
+            health.free_disk_bytes = disk.map(|disk| disk.free_bytes);
+            health.work_refused = service.room().check().err().map(|cause| cause.to_string());
+        });
+        sleep(PERIOD).await;
+    }
+}
+
+async fn count_free_pages(service: &MemberService, reusable_bytes: &AtomicU64) {
+    let ledger = LentLedger::of(service);
+    let mut count = PageCount::default();
+    loop {
+        sleep(PAGE_COUNT_PERIOD).await;
+        let Some(disk) = service.health.borrow().disk else { continue };
+        let Some(renewed) = ledger.read(move |ledger| count.renewed(ledger, disk)).await else { continue };
+        count = renewed
+            .inspect_err(|error| debug!(%error, "the free pages were not counted"))
+            .unwrap_or_default();
+        reusable_bytes.store(count.reusable_bytes, Ordering::Relaxed);
+    }
+}
+
 /// Looks for missing archives. At the start, and whenever one returns, restores what current values need of them.
 async fn look_for_archives(service: &MemberService) {
-    let ledger = LentLedger(Arc::new(Mutex::new(Some(service.disk.reader().clone()))));
+    let ledger = LentLedger::of(service);
     let mut was_missing: Option<Vec<PathBuf>> = None;
     loop {
         if let Some(Ok(missing)) = ledger.read(LedgerReader::missing_archives).await
@@ -162,9 +225,13 @@ async fn look_for_archives(service: &MemberService) {
 struct LentLedger(Arc<Mutex<Option<LedgerReader>>>);
 
 impl LentLedger {
+    fn of(service: &MemberService) -> Self {
+        Self(Arc::new(Mutex::new(Some(service.disk.reader().clone()))))
+    }
+
     async fn read<T: Send + 'static>(
         &self,
-        work: fn(&LedgerReader) -> Result<T, LedgerError>,
+        work: impl FnOnce(&LedgerReader) -> Result<T, LedgerError> + Send + 'static,
     ) -> Option<Result<T, LedgerError>> {
         let lent = Arc::clone(&self.0);
         let done = task::spawn_blocking(move || {
@@ -178,11 +245,6 @@ impl Drop for LentLedger {
     fn drop(&mut self) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
-}
-
-pub(crate) fn free_bytes(dir: &Path) -> Option<u64> {
-    let disk = nix::sys::statvfs::statvfs(dir).ok()?;
-    u64::try_from(u128::from(disk.blocks_available()) * u128::from(disk.fragment_size())).ok()
 }
 
 async fn oldest_question_ms(service: &MemberService) -> Option<u64> {

@@ -5,28 +5,25 @@ use std::sync::Arc;
 
 use group::{Group, GroupError};
 use ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, LedgerReader, PendingTree};
-use record::{
-    ledger::{Entry, Record},
-    participation::Participation,
-};
 use tokio::sync::{
     mpsc::{self, error::TrySendError},
     watch,
 };
 use tokio_util::task::TaskTracker;
 use transport::task;
-use wire::{limits::INPUT_QUEUE_MAX, participant::SEAL_BYTES_MAX};
+use wire::limits::INPUT_QUEUE_MAX;
 
 use super::own_proposal::{OwnProposal, ProposedBatch};
-use crate::server::local_ledger::LocalLedger;
+use crate::server::{
+    batch_size::{entry_bytes, length_bytes},
+    local_ledger::LocalLedger,
+};
 
 /// Batches are merged into one proposal up to about this size. A proposal must reach the followers before the
 /// next heartbeat.
 const MERGE_BYTES: usize = 256 * 1024;
 /// A larger batch is split into several proposals.
 const PROPOSAL_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The estimated size of an entry, without its job text, value or seals.
-const ENTRY_BYTES: usize = 1024;
 
 /// The `Committer` of a group's leader. It queues batches for the proposal task.
 pub(super) struct Proposer {
@@ -140,26 +137,6 @@ impl ProposalTask {
         };
         Err(Arc::new(LedgerError::Deposed { reason }))
     }
-}
-
-/// Estimates the size of a batch.
-fn length_bytes(batch: &LedgerBatch) -> usize {
-    let outcomes: usize = batch.outcomes.iter().map(|outcome| outcome.bytes.len()).sum();
-    batch.entries.iter().map(entry_bytes).sum::<usize>() + outcomes
-}
-
-/// Estimates the size of an entry.
-fn entry_bytes(entry: &Entry) -> usize {
-    ENTRY_BYTES
-        + match &entry.record {
-            Record::Submitted(submitted) => submitted.text.len(),
-            Record::Agreed(agreed) => agreed.value.as_ref().map_or(0, String::len),
-            Record::Participation(participation) => match &**participation {
-                Participation::Signed(signed) => signed.seals().len() * SEAL_BYTES_MAX,
-                _ => 0,
-            },
-            _ => 0,
-        }
 }
 
 /// Splits a large batch into consecutive pieces. The first piece carries everything except the later entries.

@@ -31,7 +31,7 @@ use crate::{
         recovery::{AloneFlag, GENERATIONS_FILE, returning::set_aside_kept_entries},
         rotation,
     },
-    server::{ServeError, state, witnesses::WITNESSES_DIR},
+    server::{ServeError, room::ballast, state, witnesses::WITNESSES_DIR},
 };
 
 /// The number of hexadecimal digits in the name of a blob's file.
@@ -79,6 +79,7 @@ impl PeerStart {
         let refused = |reason: &str| Err(CommandError::Input(format!("{} {reason}", path.display())));
         identity::create_directory(&path).map_err(ServeError::state(&path))?;
         let lock = state_lock::lock_state_dir(&path).map_err(ServeError::from)?;
+        ballast::drop_if_full(&path);
         let stored = PeerState::read(&path).map_err(CommandError::coordinator)?;
         let was_admitted = stored.as_ref().is_some_and(|state| state.pass.is_some());
         let token = match token {
@@ -237,7 +238,15 @@ impl PeerDirectory {
 
 /// Deletes only files with the names that a coordinator gives, because the user may keep others in the directory.
 fn delete_coordinator_files(state_dir: &Path) -> io::Result<()> {
-    let names = [KEY_FILE, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, GENERATIONS_FILE, state::ADDRESS_FILE];
+    let names = [
+        KEY_FILE,
+        DATABASE_FILE,
+        HEAD_FILE,
+        JOURNAL_FILE,
+        GENERATIONS_FILE,
+        state::ADDRESS_FILE,
+        ballast::BALLAST_FILE,
+    ];
     let unfinished_key = format!(".{KEY_FILE}.");
     delete_files(state_dir, &|name| {
         names.contains(&name)

@@ -26,7 +26,8 @@ use wire::{
 use super::lending::lend_files;
 use crate::{
     client::exit::FIND_ADVICE,
-    group::{Membership, free_bytes, hints},
+    group::{Membership, hints},
+    server::room::measure::disk_figures,
 };
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -264,7 +265,7 @@ impl LeaderLink {
                 member: membership.as_ref().map(|own| own.member),
                 was_admitted: membership.is_some_and(|own| own.join_addresses.is_none()),
                 holds_key: state_dir.join(KEY_FILE).exists(),
-                free_disk_bytes: free_bytes(&state_dir),
+                free_disk_bytes: disk_figures(&state_dir).map(|disk| disk.free_bytes),
                 ..PeerReport::default()
             }
         });

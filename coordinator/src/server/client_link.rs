@@ -333,6 +333,7 @@ async fn handle_request(
             return followed;
         }
         Request::Propose { key, value, if_version } => {
+            shared.room.pace(value.len() as u64).await;
             agreed::propose(Proposal { key, value: Some(value), if_version }, requester, shared).await?
         }
         Request::Delete { key, if_version } => {
@@ -553,8 +554,12 @@ async fn submit(
     if submission.plan.is_screening() && !shared.admission.is_owner(origin.client) {
         return Err(RequestRefusal::OperatorScreening.into());
     }
+    shared.room.pace(job_bytes).await;
     submission.pieces = pieces::hold(&submission.plan, shared).await?;
     if let (Some(digest), Some(text)) = (submission.submitted.file, submission.file.clone()) {
+        // A job that is submitted again after a broken connection needs no room.
+        let is_stored = shared.ledger.files().store().is_held(&digest);
+        let _claim = if is_stored { None } else { Some(shared.claim_upload(text.len()).await?) };
         let files = shared.ledger.files().clone();
         // The file can be 256 MiB, so share the buffer instead of copying it.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));

@@ -22,7 +22,7 @@ use wire::{
     status::MemberStatus,
 };
 
-use super::files::RestoreFileError;
+use super::{files::RestoreFileError, room::RoomGate};
 
 pub type MemberFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
@@ -148,6 +148,8 @@ pub trait MemberGroup: Send + Sync {
     fn members(&self) -> Vec<MemberStatus>;
 
     fn health(&self) -> Health;
+
+    fn room(&self) -> &RoomGate;
 
     /// Returns whether every other member has said that it can decode the entries about units.
     fn all_read_units(&self) -> bool;

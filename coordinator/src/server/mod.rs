@@ -3,6 +3,7 @@
 
 pub mod acceptor;
 pub mod admission;
+pub(crate) mod batch_size;
 pub(crate) mod client_link;
 mod conclusions;
 pub mod core;
@@ -20,6 +21,7 @@ mod piece_holders;
 mod proofs;
 mod queries;
 pub mod refusal;
+pub mod room;
 mod silence;
 pub mod state;
 mod unit_queries;
@@ -67,6 +69,8 @@ use self::{
     outcomes::AcceptedOutcomes,
     piece_holders::PieceHolders,
     proofs::Proofs,
+    refusal::RequestRefusal,
+    room::{FileClaim, RoomGate},
     witnesses::Witnesses,
 };
 use crate::exit::CommandError;
@@ -131,6 +135,7 @@ pub struct ServerContext {
     pub keep_bytes: u64,
     /// The other coordinators of the group. `None` if this coordinator cannot be part of one.
     pub group: Option<Arc<dyn MemberGroup>>,
+    pub room: RoomGate,
     /// Set on a follower, which serves only read requests.
     pub read_only: bool,
     /// Limits how many long attached files are received at once.
@@ -177,6 +182,7 @@ impl ServerContext {
             arrivals: Arc::default(),
             keep_bytes: options.keep_bytes,
             followers: Arc::new(history::FollowerReleases::new(group.clone())),
+            room: group.as_ref().map(|group| group.room().clone()).unwrap_or_default(),
             group,
             read_only: false,
             long_files: Arc::new(Semaphore::new(client_link::LONG_FILES_MAX)),
@@ -196,6 +202,11 @@ impl ServerContext {
             Some(group) => group.confirm_leadership().await,
             None => true,
         }
+    }
+
+    /// Claims room for a file of a new job. Without room, the cached pieces are given up, and with them the job's own.
+    async fn claim_upload(&self, length_bytes: usize) -> Result<FileClaim, RequestRefusal> {
+        Ok(self.room.claim_upload(length_bytes as u64).await.inspect_err(|_| self.pieces.clear())?)
     }
 
     /// Returns the last durable head of the ledger as a blob.

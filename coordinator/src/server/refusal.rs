@@ -19,6 +19,8 @@ use wire::{
     refusal::{Refusal, RefusalCode},
 };
 
+use super::room::NoRoom;
+
 const ROOM_REMEDY: &str =
     "wait for one of these jobs to end, or abandon one; `coordinator status` names their owners";
 const PIECES_OPEN_GIB: u64 = (PIECES_OPEN.shared as u64 * PIECE_BYTES_MAX as u64) >> 30;
@@ -37,6 +39,8 @@ pub enum RequestRefusal {
     Ledger(LedgerError),
     #[error(transparent)]
     Vote(#[from] Rejected),
+    #[error(transparent)]
+    NoRoom(#[from] NoRoom),
 
     // Submissions.
     #[error("{what}: {source}")]
@@ -206,6 +210,7 @@ impl RequestRefusal {
     fn code(&self) -> RefusalCode {
         match self {
             Self::ReadOnly => RefusalCode::Unavailable,
+            Self::NoRoom(_) => RefusalCode::NoRoom,
             Self::NotOperator
             | Self::OperatorScreening
             | Self::NotSubmitter { .. }

@@ -283,6 +283,7 @@ pub fn group_responses() -> Vec<GroupResponse> {
         GroupResponse::Probed {
             now_ms: 1,
             moved_to: Some("a:1".to_owned()),
+            disk: Some(wire::disk::DiskFigures::default()),
             reads_units: true,
             reads_participants: true,
             tcp: None,

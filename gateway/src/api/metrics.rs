@@ -219,6 +219,22 @@ pub(crate) fn health_text(health: &Health) -> String {
         ("forks", "Forks of the ledger that nobody has acknowledged.", Some(health.forks.len() as u64)),
         ("entries_kept", "Entries of such a fork that the cluster lacks.", Some(health.kept_entries())),
         ("disk_free_bytes", "Free space in the coordinator's state directory.", health.free_disk_bytes),
+        ("disk_room_bytes", "Space that new work may still take.", health.disk.map(|disk| disk.room_bytes())),
+        (
+            "ledger_bytes",
+            "Space that the ledger takes on the disk.",
+            health.disk.map(|disk| disk.ledger_bytes),
+        ),
+        (
+            "ledger_reusable_bytes",
+            "The part of it that is free for new entries.",
+            health.disk.map(|disk| disk.reusable_bytes),
+        ),
+        (
+            "work_refused",
+            "Whether new work is refused for lack of room.",
+            Some(health.work_refused.is_some().into()),
+        ),
         (
             "oldest_question_seconds",
             "Age of the oldest unanswered question.",
@@ -227,6 +243,14 @@ pub(crate) fn health_text(health: &Health) -> String {
     ] {
         write_metric(&mut text, name, "gauge", help, value.map(|value| (String::new(), value)).as_slice());
     }
+    let rooms = health.member_disks.iter().map(|(address, disk)| (address_label(address), disk.room_bytes()));
+    write_metric(
+        &mut text,
+        "member_disk_room_bytes",
+        "gauge",
+        "Space that new work may still take on another coordinator.",
+        &rooms.collect::<Vec<_>>(),
+    );
     let offsets = health
         .clock_offsets_ms
         .iter()

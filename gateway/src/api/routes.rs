@@ -213,6 +213,9 @@ fn operations() -> Vec<ApiOperation> {
         ApiOperation::new(Method::GET, "/api/v1/peers", status::peers)
             .named("listPeers", "The peers with their roles; none in a cluster without peers")
             .answers("The peers, the members first"),
+        ApiOperation::new(Method::GET, "/api/v1/disks", status::disks)
+            .named("listDisks", "The ledger's size and the room that is left, on each coordinator that responds")
+            .answers("The disks"),
         ApiOperation::new(Method::GET, "/api/v1/warnings", status::warnings)
             .named("listWarnings", "What the leader or a survivor warns of, such as a full disk or a member that is away")
             .answers("The warnings"),

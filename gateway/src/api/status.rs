@@ -161,6 +161,31 @@ pub(super) async fn peers(State(shared): State<ApiState>) -> ApiResult<Json<Vec<
 }
 
 #[derive(Serialize, JsonSchema)]
+pub(super) struct CoordinatorDisk {
+    /// None for the coordinator that answers.
+    address: Option<String>,
+    /// The space that the ledger takes.
+    ledger_bytes: u64,
+    /// The part of it that is free for new entries.
+    reusable_bytes: u64,
+    /// The space that new work may still take.
+    room_bytes: u64,
+}
+
+pub(super) async fn disks(State(shared): State<ApiState>) -> ApiResult<Json<Vec<CoordinatorDisk>>> {
+    let view = shared.cluster.view(JobScope::Recent).await?;
+    let own = view.health.disk.iter().map(|disk| (None, disk));
+    let others = view.health.member_disks.iter().map(|(address, disk)| (Some(address.clone()), disk));
+    let rows = own.chain(others).map(|(address, disk)| CoordinatorDisk {
+        address,
+        ledger_bytes: disk.ledger_bytes,
+        reusable_bytes: disk.reusable_bytes,
+        room_bytes: disk.room_bytes(),
+    });
+    Ok(Json(rows.collect()))
+}
+
+#[derive(Serialize, JsonSchema)]
 pub(super) struct OutageAnswer {
     /// None while a leader answers.
     outage: Option<OutageReport>,

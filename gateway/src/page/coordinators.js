@@ -4,6 +4,7 @@ import { watch } from "./api.js";
 import { warningLines } from "./attention.js";
 import { coloured, definitions, element, mount, patch } from "./elements.js";
 import { addList } from "./list.js";
+import { byteSize } from "./load.js";
 import { isStale } from "./outage.js";
 import { PEERS } from "./peers.js";
 import { moment } from "./words.js";
@@ -28,6 +29,14 @@ const MEMBERS = {
 
 const ledgerFacts = ({ position, entry, head }) =>
   definitions({ "entries in the ledger": (position + 1).toLocaleString(), "newest entry": moment(entry.at_ms), "signed by": head.head.coordinator });
+
+function diskFact({ address, ledger_bytes, reusable_bytes, room_bytes }) {
+  const reusable = reusable_bytes ? ` (${byteSize(reusable_bytes)} of it free for new entries)` : "";
+  const text = `the ledger takes ${byteSize(ledger_bytes)}${reusable}, and ${byteSize(room_bytes)} of room is left`;
+  return [address ? `disk at ${address}` : "disk", text];
+}
+
+const diskFacts = (disks) => definitions(Object.fromEntries(disks.map(diskFact)));
 
 // Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
 export function openCoordinators(closed) {
@@ -54,6 +63,7 @@ export function openCoordinators(closed) {
     }, { interval_ms: 1_000, bytesPerSecond: 50_000 });
   }
   watch("ledger/last", closed, (last) => patch(at("ledger"), last.error ? [] : ledgerFacts(last)));
+  watch("disks", closed, (disks) => patch(at("disks"), disks.error ? [] : diskFacts(disks)));
   return (polled) => {
     overview = polled;
     show();

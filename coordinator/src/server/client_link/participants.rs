@@ -115,6 +115,7 @@ pub(super) async fn serve_participant(
             if !signed.is_authentic() {
                 return Err(RequestRefusal::from(ParticipationError::Signature(batch.participant)).into());
             }
+            shared.room.pace(length_bytes).await;
             let write = |reply| ParticipationRequest::Write { signed, writes: batch.writes, reply };
             Response::Written(call_and_confirm_refusal(shared, write).await?)
         }

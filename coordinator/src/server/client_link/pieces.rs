@@ -23,6 +23,7 @@ pub(super) async fn receive(
 ) -> Result<Response, ClientRequestError> {
     let _permit = shared.long_files.acquire().await.map_err(|_| ClientRequestError::Stopping)?;
     let bytes = receive_file(stream, "piece", length_bytes, PIECE_BYTES_MAX as u64).await?;
+    let _claim = shared.claim_upload(bytes.len()).await?;
     let files = shared.ledger.files().clone();
     let cache = Arc::clone(&shared.pieces);
     let stored = task::spawn_blocking(move || {

@@ -24,6 +24,9 @@ impl Core {
             return Err(ProposalError::Sharded { prefix: prefix.to_owned(), key: proposal.key }.into());
         }
         let agreed = self.state().agreed().propose(proposal, by.key)?;
+        if setting.is_none() && agreed.value.is_some() {
+            self.room.gate.check()?;
+        }
         let key = agreed.key.clone();
         self.record(Record::Agreed(agreed));
         self.driver.when_durable_lazily(DeferredAction::Agreed);

@@ -8,8 +8,13 @@ use transport::{Connection, task};
 use vote::Input;
 use wire::{digest::Digest, identity::NodeId, ids::JobId, message::AuditOrder};
 
-use super::{Core, CoreEvent, event::EvidenceFetched, fetch::fetch_and_store, task_error::WorkerFetchError};
-use crate::server::{outcomes::AcceptedOutcomes, witnesses::Witnesses};
+use super::{
+    Core, CoreEvent,
+    event::{EvidenceFetched, FetchSubject, PostponedFetch},
+    fetch::fetch_and_store,
+    task_error::WorkerFetchError,
+};
+use crate::server::{outcomes::AcceptedOutcomes, room::FileClaim, witnesses::Witnesses};
 
 impl Core {
     /// Starts fetching the evidence: the outcome unless it is already stored, and the witness if `witness` is
@@ -35,8 +40,13 @@ impl Core {
             index,
             order,
         };
+        let mut claim = self.room.gate.empty_claim();
         background.spawn(async move {
-            let result = fetch.run(is_stored, witness).await;
+            let result = fetch.run(is_stored, witness, &mut claim).await;
+            if let Some(length_bytes) = claim.denied_bytes() {
+                let subject = FetchSubject::Evidence { order, witness };
+                return Some(CoreEvent::FetchPostponed(PostponedFetch { job, index, subject, length_bytes }));
+            }
             Some(CoreEvent::EvidenceFetched(EvidenceFetched { job, index, order, result }))
         });
     }
@@ -90,16 +100,21 @@ struct EvidenceFetch {
 
 impl EvidenceFetch {
     /// Returns whether the outcome was fetched.
-    async fn run(self, is_stored: bool, witness: bool) -> Result<bool, WorkerFetchError> {
+    async fn run(
+        self,
+        is_stored: bool,
+        witness: bool,
+        claim: &mut FileClaim,
+    ) -> Result<bool, WorkerFetchError> {
         let Self { connection, outcomes, witnesses, plan, index, order } = self;
         let connection = connection.ok_or(WorkerFetchError::NotConnected)?;
         let AuditOrder { outcome, prover, .. } = order;
         if witness {
             let limit_bytes = plan.task(index).map_or(0, |task| task.witness_bytes_max());
-            fetch_witness(&connection, witnesses, outcome, prover, limit_bytes).await?;
+            fetch_witness(&connection, witnesses, outcome, prover, limit_bytes, claim).await?;
         }
         if !is_stored {
-            fetch_and_store(&connection, &outcomes, &plan, index, outcome).await?;
+            fetch_and_store(&connection, &outcomes, &plan, index, outcome, claim).await?;
         }
         Ok(!is_stored)
     }
@@ -111,8 +126,12 @@ async fn fetch_witness(
     outcome: Digest,
     prover: NodeId,
     limit_bytes: u64,
+    claim: &mut FileClaim,
 ) -> Result<(), WorkerFetchError> {
-    let witness = witnesses.spool(outcome, prover, limit_bytes).resume(connection).await?;
+    let witness = witnesses
+        .spool(outcome, prover, limit_bytes)
+        .resume_if(connection, &mut |bytes| claim.extend(bytes))
+        .await?;
     let stored = task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
     stored?.map_err(WorkerFetchError::WitnessNotStored)
 }

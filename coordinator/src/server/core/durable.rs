@@ -14,6 +14,7 @@ use tracing::warn;
 use wire::{digest::Digest, ids::JobId, limits::INLINE_OUTCOME_BYTES_MAX, status::JobProgress};
 
 use super::{Core, event::FeedStep, jobs::JobRecord};
+use crate::server::{batch_size, room::RoomGate};
 
 /// An action of the core that waits until the preceding entries are committed.
 pub(super) enum DeferredAction {
@@ -44,13 +45,14 @@ type Rows = Vec<(JobId, Digest)>;
 /// Adapts the ledger to the driver's `Log` trait.
 pub(super) struct LedgerLog {
     writer: Box<dyn Committer>,
+    room: RoomGate,
     /// The medium outcomes of each uncommitted batch, by batch number. They stay in memory until the commit.
     rows: VecDeque<(u64, Rows)>,
 }
 
 impl LedgerLog {
-    pub(super) fn new(writer: Box<dyn Committer>) -> Self {
-        Self { writer, rows: VecDeque::new() }
+    pub(super) fn new(writer: Box<dyn Committer>, room: RoomGate) -> Self {
+        Self { writer, room, rows: VecDeque::new() }
     }
 
     pub(super) fn progress(&self) -> watch::Receiver<CommitProgress> {
@@ -77,8 +79,11 @@ impl Log<RowChanges> for LedgerLog {
         let is_row = |outcome: &&ShortOutcome| outcome.bytes.len() > INLINE_OUTCOME_BYTES_MAX;
         let rows: Rows =
             outcomes.iter().filter(is_row).map(|outcome| (outcome.job, outcome.digest)).collect();
-        match self.writer.try_submit(LedgerBatch { entries, outcomes, forget, ..LedgerBatch::default() }) {
+        let batch = LedgerBatch { entries, outcomes, forget, ..LedgerBatch::default() };
+        let length_bytes = batch_size::length_bytes(&batch);
+        match self.writer.try_submit(batch) {
             Ok(number) => {
+                self.room.count_entries(length_bytes as u64);
                 if !rows.is_empty() {
                     self.rows.push_back((number, rows));
                 }

@@ -47,6 +47,7 @@ use crate::server::refusal::RequestRefusal;
 pub enum CoreEvent {
     /// A fetch of evidence for an audit has finished.
     EvidenceFetched(EvidenceFetched),
+    FetchPostponed(PostponedFetch),
     WorkerConnected(AdmittedWorker),
     WorkerDisconnected {
         worker: NodeId,
@@ -111,6 +112,21 @@ pub enum CoreEvent {
 pub struct SearchFindings {
     pub view: job::SearchView,
     pub drops: Vec<record::ledger::Dropped>,
+}
+
+/// A fetch from a worker that waits for room on the disk.
+#[derive(Debug, Clone, Copy)]
+pub struct PostponedFetch {
+    pub job: JobId,
+    pub index: u64,
+    pub subject: FetchSubject,
+    pub length_bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum FetchSubject {
+    Outcome { worker: NodeId, digest: Digest },
+    Evidence { order: AuditOrder, witness: bool },
 }
 
 /// The result of fetching the evidence for an audit.

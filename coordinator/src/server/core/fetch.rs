@@ -14,8 +14,12 @@ use record::{report::AnswerExcerpts, state::NOTES_MAX};
 use transport::{Connection, blob::LooseBlob, task};
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, ids::JobId, message::BlobName};
 
-use super::{Core, CoreEvent, task_error::WorkerFetchError};
-use crate::server::outcomes::AcceptedOutcomes;
+use super::{
+    Core, CoreEvent,
+    event::{FetchSubject, PostponedFetch},
+    task_error::WorkerFetchError,
+};
+use crate::server::{outcomes::AcceptedOutcomes, room::FileClaim};
 
 const MALFORMED: &str = "it is not a well-formed outcome";
 
@@ -27,11 +31,18 @@ impl Core {
         let connection = self.connections.of_worker(worker);
         let outcomes = Arc::clone(&self.stores.outcomes);
         let plan = Arc::clone(&definition.plan);
+        let mut claim = self.room.gate.empty_claim();
         background.spawn(async move {
             let result = match connection {
-                Some(connection) => fetch_and_store(&connection, &outcomes, &plan, index, digest).await,
+                Some(connection) => {
+                    fetch_and_store(&connection, &outcomes, &plan, index, digest, &mut claim).await
+                }
                 None => Err(WorkerFetchError::NotConnected),
             };
+            if let Some(length_bytes) = claim.denied_bytes() {
+                let subject = FetchSubject::Outcome { worker, digest };
+                return Some(CoreEvent::FetchPostponed(PostponedFetch { job, index, subject, length_bytes }));
+            }
             Some(CoreEvent::Fetched { job, index, worker, result: result.map(|()| digest) })
         });
     }
@@ -63,13 +74,14 @@ impl Core {
             .filter(|_| !skip_comparison)
             .map(|definition| Arc::clone(&definition.plan));
         let outcomes = Arc::clone(&self.stores.outcomes);
+        let mut claim = self.room.gate.empty_claim();
         background.spawn(async move {
             let difference = if let Some(plan) = plan {
                 let other = match (inline, connection) {
                     (Some(bytes), _) => Some(LooseBlob::Memory(bytes.into())),
                     (None, Some(connection)) => outcomes
                         .spool(dissenting, plan.outcome_bytes_max(index))
-                        .resume(&connection)
+                        .resume_if(&connection, &mut |bytes| claim.extend(bytes))
                         .await
                         .ok(),
                     (None, None) => None,
@@ -99,9 +111,11 @@ pub(super) async fn fetch_and_store(
     plan: &Plan,
     index: u64,
     digest: Digest,
+    claim: &mut FileClaim,
 ) -> Result<(), WorkerFetchError> {
     let limit_bytes = plan.outcome_bytes_max(index);
-    let outcome = outcomes.spool(digest, limit_bytes).resume(connection).await?;
+    let outcome =
+        outcomes.spool(digest, limit_bytes).resume_if(connection, &mut |bytes| claim.extend(bytes)).await?;
     let store = Arc::clone(outcomes);
     let stored = task::spawn_blocking(move || store.put_fetched(digest, outcome)).await;
     stored?.map_err(WorkerFetchError::OutcomeNotStored)?;

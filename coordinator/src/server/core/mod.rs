@@ -27,6 +27,7 @@ mod past_jobs;
 mod replica_trace;
 mod requests;
 mod retention;
+mod room;
 mod scheduling;
 mod screening;
 mod searches;
@@ -73,6 +74,7 @@ use self::{
     jobs::JobRecords,
     participation::LiveParticipants,
     retention::Retention,
+    room::HeldWork,
     stores::SharedStores,
 };
 use crate::server::{admission::Admission, history::FollowerReleases};
@@ -103,6 +105,7 @@ pub struct Core {
     jobs: JobRecords,
     stores: SharedStores,
     retention: Retention,
+    room: HeldWork,
     participants: LiveParticipants,
     timeline: Timeline,
     /// Wakes the clients that follow agreed values.
@@ -117,6 +120,7 @@ impl Core {
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), Arc<LedgerError>> {
         let mut batch = Vec::new();
         let mut progress = self.log.progress();
+        let mut measurements = self.room.gate.measurements();
         let mut timer = std::pin::pin!(tokio::time::sleep(IDLE_TIMEOUT));
         loop {
             if let Some(violation) = self.driver.machine().violation() {
@@ -144,6 +148,7 @@ impl Core {
                         self.run_steps();
                     }
                 }
+                Ok(()) = measurements.changed() => self.on_room_measured(),
                 () = &mut timer => {
                     timer.as_mut().reset(tokio::time::Instant::now() + IDLE_TIMEOUT);
                     self.sync_unit_recording();
@@ -151,6 +156,7 @@ impl Core {
                     self.run_steps();
                 }
             }
+            self.sync_leasing();
             self.read_searches();
             self.notify_watchers();
             self.flush_entries();
@@ -195,6 +201,7 @@ impl Core {
             CoreEvent::FromWorker { worker, report } => self.on_worker_report(worker, report),
             CoreEvent::Fetched { job, index, worker, result } => self.on_fetched(job, index, worker, result),
             CoreEvent::EvidenceFetched(fetched) => self.on_evidence_fetched(fetched),
+            CoreEvent::FetchPostponed(fetch) => self.postpone(fetch),
             CoreEvent::Compared { worker, replica, accepted, difference } => {
                 if let Some(text) = difference {
                     let job = replica.job;

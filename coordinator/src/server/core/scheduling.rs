@@ -96,6 +96,11 @@ impl Core {
             let left = left_ms.map(|ms| format!(", {} left", format_estimate(ms))).unwrap_or_default();
             progress.waiting = Some(format!("{workers} {subject} busy with `{}`{left}", busy.name));
         }
+        if let Some(no_room) =
+            self.room.obstacle(id).filter(|_| !progress.paused && !progress.state.is_over())
+        {
+            progress.waiting = Some(no_room.to_string());
+        }
         Some(progress)
     }
 }

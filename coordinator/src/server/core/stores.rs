@@ -33,6 +33,11 @@ impl SharedStores {
         }
     }
 
+    /// Releases the pieces that no open job reads.
+    pub(super) fn drop_cached_pieces(&self) {
+        self.pieces.clear();
+    }
+
     /// Releases the long tasks of a job that has ended, and the pieces of its plan.
     pub(super) fn release_job(&self, job: JobId, plan: Option<&Plan>) {
         for piece in plan.map_or(&[][..], Plan::pieces) {

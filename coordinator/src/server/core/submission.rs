@@ -30,6 +30,7 @@ impl Core {
         if self.state().job(job).is_some() || self.retention.has_just_retired(job) {
             return Ok(SubmitResult::Duplicate(job));
         }
+        self.room.gate.check()?;
         self.check_room(&submission)?;
         if submission.plan.is_screening() {
             self.check_may_screen()?;

@@ -25,6 +25,7 @@ use super::{
     jobs::{JobRecord, JobRecords},
     participation::LiveParticipants,
     retention::Retention,
+    room::HeldWork,
     scheduling::submitter,
     stores::SharedStores,
 };
@@ -60,7 +61,7 @@ impl Core {
             LiveParticipants::new(applied.state.participants(), Arc::clone(&shared.arrivals), clock.now_ms());
         let mut core = Self {
             driver: Driver::new(Machine::new(options.vote, seed)),
-            log: LedgerLog::new(log),
+            log: LedgerLog::new(log, shared.room.clone()),
             timeline: Timeline::new(clock.now_ms()),
             clock,
             inbox: CoreInbox::new(events, &shared.events),
@@ -70,6 +71,7 @@ impl Core {
             jobs: JobRecords::default(),
             stores: SharedStores::of(shared),
             retention: Retention::new(Arc::clone(&shared.values_changed)),
+            room: HeldWork::new(shared.room.clone()),
             participants,
             agreed_changes: shared.agreed.clone(),
         };

@@ -70,6 +70,7 @@ pub use reader::{
     listing::Listing,
     needed_files::NeededFiles,
     proven::ProvenEntries,
+    space::occupied_bytes,
     views::{EntryIter, JobEntries, JobRows, WrittenEntry},
 };
 pub use startup::{

@@ -287,6 +287,10 @@ pub enum Input {
     UnitRecording {
         is_on: bool,
     },
+    /// Whether the vote may grant leases, as it does at first. The replicas under way finish in any case.
+    Leasing {
+        is_on: bool,
+    },
     /// A job was paused or resumed. Pausing cancels the leases of its open tasks.
     JobPaused {
         job: JobId,

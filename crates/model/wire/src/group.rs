@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     cosigned::Cosignature,
     digest::Digest,
+    disk::DiskFigures,
     identity::{NodeId, Signature},
     merkle::TreeRoot,
     message::BlobName,
@@ -137,6 +138,8 @@ pub enum GroupResponse {
     Probed {
         now_ms: u64,
         moved_to: Option<String>,
+        #[serde(default)]
+        disk: Option<DiskFigures>,
         /// Whether the responder can decode the entries about units.
         #[serde(default)]
         reads_units: bool,

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    disk::DiskFigures,
     generation::{ForkNotice, KeptEntries},
     status::format_estimate,
 };
@@ -13,7 +14,6 @@ use crate::{
 /// The largest clock offset that raises no warning. A smaller offset may be only the round-trip time of the
 /// probe that measured it.
 const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
-const FREE_DISK_BYTES_MIN: u64 = 1_000_000_000;
 const QUESTION_AGE_MS_MAX: u64 = 60_000;
 
 /// The latest measurements of one coordinator. Members are identified by their addresses.
@@ -34,6 +34,12 @@ pub struct Health {
     pub ledger_ahead_ms: u64,
     /// The free space in the state directory.
     pub free_disk_bytes: Option<u64>,
+    /// `None` if the disk cannot be measured, or the coordinator's version reports only `free_disk_bytes`.
+    pub disk: Option<DiskFigures>,
+    /// The disks of the other members that respond.
+    pub member_disks: BTreeMap<String, DiskFigures>,
+    /// Why new work is refused, with the remedy.
+    pub work_refused: Option<String>,
     /// The age of the oldest unanswered question; 0 on a follower.
     pub oldest_question_ms: u64,
     /// The number of archive files that are not found.
@@ -87,11 +93,17 @@ impl Health {
             let ahead = format_estimate(self.ledger_ahead_ms);
             warnings.insert("ledger ahead of the clock".to_owned(), format!("a clock is or was wrong; new entries are dated {ahead} ahead, because timestamps must not decrease"));
         }
-        if let Some(bytes) = self.free_disk_bytes.filter(|bytes| *bytes < FREE_DISK_BYTES_MIN) {
-            warnings.insert(
-                "disk nearly full".to_owned(),
-                format!("{} MB are free; the coordinator stops when a write fails", bytes / 1_000_000),
-            );
+        let earlier =
+            self.free_disk_bytes.map(|free_bytes| DiskFigures { free_bytes, ..DiskFigures::default() });
+        if let Some(details) = self.disk.or(earlier).and_then(|disk| disk.warning()) {
+            warnings.insert("disk nearly full".to_owned(), details);
+        }
+        for (address, disk) in &self.member_disks {
+            warnings
+                .extend(disk.warning().map(|details| (format!("disk nearly full at {address}"), details)));
+        }
+        if let Some(reason) = &self.work_refused {
+            warnings.insert("new work refused".to_owned(), reason.clone());
         }
         if self.oldest_question_ms > QUESTION_AGE_MS_MAX {
             warnings.insert(

@@ -15,6 +15,7 @@ pub mod codec;
 pub mod conclusion;
 pub mod cosigned;
 pub mod digest;
+pub mod disk;
 pub mod domain;
 pub mod formula;
 pub mod generation;

@@ -285,7 +285,7 @@ pub enum WriteFault {
     NotOwner,
     /// The key that was to be deleted has no value.
     NoValue,
-    /// The agreed values would exceed their total size.
+    /// The agreed values would exceed their total size, or the cluster has room only for the deletions of the batch.
     OverLimit,
     /// The batch was sent again, and the cause is no longer known.
     Other,

@@ -32,6 +32,8 @@ pub enum RefusalCode {
     NotOwner,
     /// The participant has left, has fallen silent, or never joined.
     ParticipantEnded,
+    /// The cluster has no room to store new work.
+    NoRoom,
     /// Any other cause. A code from a later version is read as this one.
     #[default]
     #[serde(other)]

@@ -21,7 +21,10 @@ _QUEUED_WRITES_MAX = 4 * _BATCH_WRITES_MAX
 _REASONS = {
     "not_owner": "the key has had another owner since the write's epoch",
     "no_value": "the key has no value",
-    "over_limit": "the agreed values would exceed their total size; delete keys, or write shorter values",
+    "over_limit": (
+        "the agreed values would exceed their total size; delete keys, or write shorter values. "
+        "If `coordinator status` warns that new work is refused, follow its advice instead"
+    ),
 }
 _encode = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
 

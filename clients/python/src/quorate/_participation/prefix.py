@@ -59,7 +59,7 @@ class RefusedWrite:
     key: str
     #: None for a deletion.
     value: str | None
-    #: `not_owner`, `no_value`, `over_limit`, `participant_ended`, `unknown`, or the code of another refusal.
+    #: `not_owner`, `no_value`, `over_limit`, `no_room`, `participant_ended`, `unknown`, or the code of another refusal.
     code: str
     reason: str
 

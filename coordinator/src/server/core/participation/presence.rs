@@ -41,6 +41,7 @@ impl Core {
         check_application(&application)?;
         self.check_followers_read_participants()?;
         self.check_room_for_participant(client)?;
+        self.room.gate.check()?;
         let subject = application.subject.clone();
         let mut shards = Vec::new();
         if let Subject::Prefix(prefix) = &subject {

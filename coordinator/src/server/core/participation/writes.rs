@@ -35,6 +35,16 @@ impl Core {
             return Ok(self.repeated_receipt(owner, last, writes));
         }
         self.state().participants().check_sequence(owner, signed.sequence())?;
+        let room = self.room.gate.check();
+        let has_room = room.is_ok();
+        if !has_room
+            && !writes
+                .iter()
+                .any(|write| write.value.is_none() && self.check_write(owner, write.clone()).is_ok())
+        {
+            // Not even the signature is recorded, or a persistent writer would use up the reserve.
+            room?;
+        }
 
         // Even a batch without a valid write uses its number, so that a late copy of it cannot succeed.
         self.record(Participation::Signed(signed).into());
@@ -42,6 +52,9 @@ impl Core {
         let mut refused = Vec::new();
         for (index, write) in (0..).zip(writes) {
             match self.check_write(owner, write) {
+                Ok(agreed) if !has_room && agreed.value.is_some() => {
+                    refused.push(RefusedWrite { index, code: WriteFault::OverLimit });
+                }
                 Ok(agreed) => {
                     changes.push((agreed.key.as_str().into(), agreed.value.as_deref().map(Into::into)));
                     self.record(Record::Agreed(agreed));

@@ -6,10 +6,12 @@ use std::{
     io,
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     path::{Path, PathBuf},
-    sync::Once,
+    sync::{Once, PoisonError, RwLock, RwLockReadGuard},
 };
 
-use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend, WriteTransaction};
+use redb::{
+    Builder, CompactionError, Database, ReadTransaction, ReadableDatabase, StorageBackend, WriteTransaction,
+};
 use tracing::{error, warn};
 
 use super::overlay::Overlay;
@@ -22,8 +24,8 @@ const CACHE_BYTES: usize = 64 * 1024 * 1024;
 
 /// A database that closes without panicking, even if it is damaged.
 pub(crate) struct OpenDatabase {
-    /// `Some` until drop.
-    database: Option<Database>,
+    /// `Some` until drop. Only a compaction locks it exclusively.
+    database: Option<RwLock<Database>>,
     path: PathBuf,
     /// Whether writes go to memory only, so that closing need not commit.
     is_overlay: bool,
@@ -58,7 +60,8 @@ impl OpenDatabase {
             warned.call_once(|| warn!("{shown} was not closed cleanly; reading all of it"));
         });
         let open = || builder.create_with_backend(backend).map_err(LedgerError::database("open", path));
-        let opened = Self { database: Some(guarded(path, open)?), path: path.to_owned(), is_overlay };
+        let opened =
+            Self { database: Some(RwLock::new(guarded(path, open)?)), path: path.to_owned(), is_overlay };
         guarded(path, || opened.read_table_definitions())?;
         Ok(opened)
     }
@@ -102,7 +105,7 @@ impl OpenDatabase {
         let compact = || {
             self.database
                 .as_mut()
-                .map(Database::compact)
+                .map(|database| database.get_mut().unwrap_or_else(PoisonError::into_inner).compact())
                 .transpose()
                 .map(drop)
                 .map_err(LedgerError::database("write", &self.path))
@@ -110,14 +113,28 @@ impl OpenDatabase {
         guarded(&self.path, compact)
     }
 
-    fn database(&self) -> Result<&Database, LedgerError> {
-        self.database.as_ref().ok_or_else(|| LedgerError::Stopped { path: self.path.clone() })
+    /// Like [`OpenDatabase::compact`], while other threads share the database. Their next transactions wait. Returns
+    /// `false` if one is in progress.
+    pub(crate) fn compact_if_idle(&self) -> Result<bool, LedgerError> {
+        let Some(Ok(mut database)) = self.database.as_ref().map(RwLock::try_write) else { return Ok(false) };
+        guarded(&self.path, || match database.compact() {
+            Ok(_) => Ok(true),
+            Err(CompactionError::TransactionInProgress) => Ok(false),
+            Err(error) => Err(LedgerError::database("write", &self.path)(error)),
+        })
+    }
+
+    fn database(&self) -> Result<RwLockReadGuard<'_, Database>, LedgerError> {
+        let database =
+            self.database.as_ref().ok_or_else(|| LedgerError::Stopped { path: self.path.clone() })?;
+        Ok(database.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
 impl Drop for OpenDatabase {
     fn drop(&mut self) {
         let Some(database) = self.database.take() else { return };
+        let database = database.into_inner().unwrap_or_else(PoisonError::into_inner);
         if self.is_overlay {
             return close_without_commit(database);
         }
@@ -139,7 +156,7 @@ pub(super) fn read_header(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
 }
 
 /// redb omits its closing commit only while the thread unwinds. `resume_unwind` prints nothing.
-fn close_without_commit(database: Database) {
+pub(super) fn close_without_commit(database: Database) {
     let _ = catch_unwind(AssertUnwindSafe(move || {
         let _dropped_by_unwinding = database;
         resume_unwind(Box::new(()));

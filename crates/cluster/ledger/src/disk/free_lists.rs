@@ -8,10 +8,13 @@
 
 use std::{cell::Cell, path::Path, rc::Rc};
 
-use redb::{Builder, StorageBackend};
+use redb::{Builder, RepairSession, StorageBackend};
 use twox_hash::XxHash3_128;
 
-use super::{database::read_header, overlay::Overlay};
+use super::{
+    database::{close_without_commit, read_header},
+    overlay::Overlay,
+};
 use crate::error::{LedgerError, guarded};
 
 const FLAGS_OFFSET: usize = 9;
@@ -47,6 +50,19 @@ pub(crate) fn verify(overlay: Overlay<impl StorageBackend>, path: &Path) -> Resu
         ),
         other => other,
     })
+}
+
+/// Returns the size of the pages that the last durable commit uses, or `None` if that commit has not recorded them.
+/// With our tables, redb's statistics would read the whole file.
+pub(crate) fn allocated_bytes(overlay: Overlay<impl StorageBackend>) -> Option<u64> {
+    let mut header = without_user_tables(&read_header(&overlay).ok()?)?;
+    header[FLAGS_OFFSET] |= FLAG_TWO_PHASE_COMMIT;
+    overlay.write(0, &header).ok()?;
+    let database =
+        Builder::new().set_repair_callback(RepairSession::abort).create_with_backend(overlay).ok()?;
+    let statistics = database.begin_write().ok().and_then(|transaction| transaction.stats().ok());
+    close_without_commit(database);
+    statistics.map(|statistics| statistics.allocated_pages() * statistics.page_size() as u64)
 }
 
 /// Returns a header whose commit lacks our tables and needs recovery. Returns `None` if redb does not trust

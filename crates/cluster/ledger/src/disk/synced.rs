@@ -27,7 +27,8 @@ use tracing::{info, warn};
 use super::{
     database::{OpenDatabase, read_header},
     free_lists,
-    mark::MarkFile,
+    holes::FileHoles,
+    mark::{BLOCK_BYTES, MarkFile},
     overlay::Overlay,
 };
 
@@ -83,7 +84,7 @@ impl SyncedFile {
         if let Some(known) = known.filter(|known| is_header_corrupt(&self.file, known, &self.path)) {
             self.file.write(0, &known)?;
         }
-        rewrite(&*self.file)?;
+        rewrite(&*self.file, &FileHoles::of(&self.path))?;
         self.record_header()
     }
 
@@ -109,14 +110,23 @@ fn is_header_corrupt(file: &Arc<dyn StorageBackend>, known: &[u8], path: &Path) 
 }
 
 /// Rewrites the whole file in place and syncs it, so that it reaches the disk even if an earlier sync failed.
-fn rewrite(file: &dyn StorageBackend) -> io::Result<()> {
+/// Leaves the holes, so it also works on a full disk.
+fn rewrite(file: &dyn StorageBackend, holes: &FileHoles) -> io::Result<()> {
     let length = file.len()?;
     let mut piece = vec![0; CHUNK_BYTES];
     let mut at = 0;
     while at < length {
         let chunk_bytes = usize::try_from(length - at).unwrap_or(usize::MAX).min(CHUNK_BYTES);
         file.read(at, &mut piece[..chunk_bytes])?;
-        file.write(at, &piece[..chunk_bytes])?;
+        let mut unwritten = 0;
+        for start in (0..chunk_bytes).step_by(BLOCK_BYTES) {
+            let end = chunk_bytes.min(start + BLOCK_BYTES);
+            if piece[start..end] == [0; BLOCK_BYTES] && holes.cover(at + start as u64..at + end as u64) {
+                file.write(at + unwritten as u64, &piece[unwritten..start])?;
+                unwritten = end;
+            }
+        }
+        file.write(at + unwritten as u64, &piece[unwritten..chunk_bytes])?;
         at += chunk_bytes as u64;
     }
     file.sync_data()
@@ -177,7 +187,7 @@ impl StorageBackend for SyncedFile {
 
 /// A read-only view of a file that neither locks nor closes it.
 #[derive(Debug)]
-struct BorrowedFile(Arc<dyn StorageBackend>);
+pub(crate) struct BorrowedFile(pub(crate) Arc<dyn StorageBackend>);
 
 impl StorageBackend for BorrowedFile {
     fn len(&self) -> io::Result<u64> {

@@ -10,6 +10,7 @@ pub(crate) mod listing;
 pub(crate) mod needed_files;
 mod past_jobs;
 pub(crate) mod proven;
+pub(crate) mod space;
 mod stored_values;
 pub(crate) mod value_paths;
 pub(crate) mod views;

@@ -53,6 +53,12 @@ impl BlobCache {
         }
     }
 
+    /// Releases all blobs.
+    pub fn clear(&self) {
+        let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        recent.drain(..).for_each(|digest| self.store.release(&digest));
+    }
+
     /// Returns whether the blob was used recently, and its bytes are still there.
     pub fn has(&self, digest: &Digest) -> bool {
         self.recent.lock().unwrap_or_else(PoisonError::into_inner).contains(digest)

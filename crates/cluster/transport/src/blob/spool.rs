@@ -70,6 +70,18 @@ impl SpooledBlob {
     /// [`SpoolError`]. The next call continues after a [resumable](BlobError::is_resumable) error, and restarts after any
     /// other.
     pub async fn resume(&mut self, connection: &Connection) -> Result<LooseBlob, SpoolError> {
+        self.resume_if(connection, &mut |_| true).await
+    }
+
+    /// Like [`SpooledBlob::resume`], but first shows the blob's length to `has_room`.
+    ///
+    /// # Errors
+    /// Also [`SpoolError::Disk`] if `has_room` returns `false`.
+    pub async fn resume_if(
+        &mut self,
+        connection: &Connection,
+        has_room: &mut (dyn FnMut(u64) -> bool + Send),
+    ) -> Result<LooseBlob, SpoolError> {
         // The hash must cover exactly the bytes of the file. A failed or cancelled write has lost that file.
         if self.written_bytes != self.partial.passed_bytes() || !self.partial.can_resume() {
             self.partial.reset();
@@ -77,6 +89,9 @@ impl SpooledBlob {
             self.written_bytes = 0;
         }
         let mut transfer = self.partial.begin(connection).await?;
+        if !has_room(transfer.length_bytes()) {
+            return Err(SpoolError::Disk(io::ErrorKind::StorageFull.into()));
+        }
         let Some(directory) = &self.directory else {
             return Ok(LooseBlob::Memory(transfer.next_part(usize::MAX).await?.bytes.into()));
         };

@@ -23,6 +23,9 @@ impl Machine {
     /// Returns `true` if the step limit was reached first.
     pub(super) fn grant_leases(&mut self, now_ms: u64) -> bool {
         self.schedule.sync_capacity(&mut self.roster);
+        if !self.is_leasing {
+            return false;
+        }
         self.schedule.begin(&self.jobs);
         for _ in 0..STEPS_MAX {
             match self.schedule.next(&mut self.jobs, &self.roster, now_ms) {

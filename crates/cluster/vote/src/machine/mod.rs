@@ -130,6 +130,7 @@ fn sender_of(input: &Input) -> Option<NodeId> {
         | Input::Readmitted { .. }
         | Input::UnitReadmitted { .. }
         | Input::UnitRecording { .. }
+        | Input::Leasing { .. }
         | Input::JobPaused { .. }
         | Input::WorkerDraining { .. }
         | Input::ShareSet { .. } => None,
@@ -158,6 +159,7 @@ pub struct Machine {
     suspects: BTreeSet<(NodeId, Option<JobId>)>,
     /// See [`Input::UnitRecording`].
     records_units: bool,
+    is_leasing: bool,
     unwritten: UnwrittenBallots,
     roster: WorkerRoster,
     jobs: Jobs,
@@ -181,6 +183,7 @@ impl Machine {
             now_ms: 0,
             suspects: BTreeSet::new(),
             records_units: true,
+            is_leasing: true,
             unwritten: UnwrittenBallots::default(),
             roster: WorkerRoster::new(config.liveness),
             jobs: Jobs::new(config.finished_jobs_max.min(RECENT_JOBS_MAX)),
@@ -318,6 +321,7 @@ impl Machine {
             Input::Readmitted { worker } => self.readmitted(worker)?,
             Input::UnitReadmitted { worker, unit } => self.readmit_unit(worker, unit)?,
             Input::UnitRecording { is_on } => self.records_units = is_on,
+            Input::Leasing { is_on } => self.is_leasing = is_on,
             Input::JobPaused { job, paused } => self.set_paused(job, paused, now_ms)?,
             Input::WorkerDraining { worker, draining } => {
                 if self.roster.set_draining(worker, draining) {

@@ -1,0 +1,26 @@
+//! Finds the holes in the database's file. redb doubles the file's length without writing to it, so filling the holes
+//! may need as much space as the ledger itself.
+
+use std::{fs::File, ops::Range, path::Path};
+
+use nix::{
+    errno::Errno,
+    unistd::{Whence, lseek},
+};
+
+/// A file that cannot be examined has no holes.
+pub(super) struct FileHoles(Option<File>);
+
+impl FileHoles {
+    pub(super) fn of(path: &Path) -> Self {
+        Self(File::open(path).ok())
+    }
+
+    /// Returns whether the file system stores nothing for this range.
+    pub(super) fn cover(&self, range: Range<u64>) -> bool {
+        self.0.as_ref().is_some_and(|file| match lseek(file, range.start.cast_signed(), Whence::SeekData) {
+            Ok(data) => data.cast_unsigned() >= range.end,
+            Err(error) => error == Errno::ENXIO,
+        })
+    }
+}
