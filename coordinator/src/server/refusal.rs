@@ -20,6 +20,7 @@ use wire::{
 };
 
 use super::ledger_limit::InvalidLimit;
+use super::room::NoRoom;
 
 const ROOM_REMEDY: &str =
     "wait for one of these jobs to end, or abandon one; `coordinator status` names their owners";
@@ -39,6 +40,8 @@ pub enum RequestRefusal {
     Ledger(LedgerError),
     #[error(transparent)]
     Vote(#[from] Rejected),
+    #[error(transparent)]
+    NoRoom(#[from] NoRoom),
 
     // Submissions.
     #[error("{what}: {source}")]
@@ -218,6 +221,7 @@ impl RequestRefusal {
     fn code(&self) -> RefusalCode {
         match self {
             Self::ReadOnly => RefusalCode::Unavailable,
+            Self::NoRoom(_) => RefusalCode::NoRoom,
             Self::NotOperator
             | Self::OperatorScreening
             | Self::NotSubmitter { .. }
