@@ -261,6 +261,12 @@ pub enum CoordinatorCommand {
     /// The exit code is that of the command. It is 4 if the lock was lost, and 5 if --wait has run out.
     #[command(after_help = examples::LOCK)]
     Lock(Lock),
+    /// List the locks with their holders and waiters, or end a holder
+    ///
+    /// Only the cluster's owner may end a holder. The holder stops its work at its next heartbeat. Its lock passes
+    /// on once it has stopped, or its time to live is over.
+    #[command(after_help = examples::LOCKS)]
+    Locks(Locks),
     /// List the shards of a prefix with their owners and backups, or shard or free a prefix
     ///
     /// Under a sharded prefix, each key has one owner, who alone may change it. Programs become owners by
@@ -744,6 +750,26 @@ pub struct Lock {
     /// The program to run, and its arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub command: Vec<OsString>,
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+#[derive(Debug, Args)]
+pub struct Locks {
+    /// The name of a lock [default: all locks]
+    pub lock: Option<String>,
+    /// Make the holder stop, and then pass the lock on
+    #[arg(long, requires = "lock")]
+    pub end: bool,
+    /// End the holder only if it has this number, and not one that has followed it
+    #[arg(long, requires = "end")]
+    pub number: Option<u64>,
+    /// Pass the lock on at once, although the holder may still be at work
+    #[arg(long, requires = "end")]
+    pub risk_two_holders: bool,
+    /// Print a JSON array with an object for each holder and waiter, or for the holder that was ended
+    #[arg(long)]
+    pub json: bool,
     #[command(flatten)]
     pub reach: Reach,
 }

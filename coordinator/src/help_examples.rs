@@ -329,6 +329,13 @@ pub(crate) const LOCK: &str = "Examples:
   # Skip the backup if another machine is making it
   coordinator lock team/backup --wait 0s -- ./backup.sh";
 
+pub(crate) const LOCKS: &str = "Examples:
+  # Find out for whom a script waits
+  coordinator locks
+
+  # Stop a holder that hangs
+  coordinator locks team/publish --end";
+
 pub(crate) const SHARDS: &str = "Examples:
   # Show who owns the keys under world/
   coordinator shards world/

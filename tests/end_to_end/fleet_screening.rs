@@ -319,6 +319,7 @@ fn a_screening_is_refused_while_a_standby_could_not_read_its_records() {
             awaited_bytes: 0,
             reads_units: false,
             reads_participants: false,
+            entry_level: 0,
         };
         let mut stream = standby.open_stream(&Opening::Request(follow)).await.expect("a stream");
         // Any answer shows that the coordinator has seen the request.

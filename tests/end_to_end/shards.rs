@@ -44,7 +44,7 @@ impl<'g> HttpParticipant<'g> {
         self.send("PUT", "", &application.to_string())
     }
 
-    /// Returns the first epoch.
+    /// Returns the participant's number, which stands for its first epoch.
     fn join_world(&self, name: &str) -> u64 {
         let place = self.join(&json!({ "prefix": "world/", "name": name, "ttl_ms": HOUR_MS }));
         place.json()["number"].as_u64().unwrap_or_else(|| panic!("{place:?}"))
@@ -108,11 +108,13 @@ fn only_the_owner_writes_and_a_repeated_batch_is_applied_once_even_after_a_crash
         serde_json::from_str(&succeeds(&cluster.run_client(&["get", LOW_KEY, "--json"]))).expect("JSON");
     let listed = shards(&cluster);
     assert_eq!([&value["version"], &value["by"]], [&json!(1), &listed[0]["owner_key"]]);
-    let columns = |shard: &Value| json!([shard["owner"], shard["backup"], shard["epoch"], shard["keys"]]);
+    let columns = |shard: &Value| json!([shard["owner"], shard["backup"], shard["keys"]]);
     assert_eq!(
         listed.iter().map(columns).collect::<Vec<_>>(),
-        [json!(["ada", "bea", first, 2]), json!(["bea", "ada", second, 0])]
+        [json!(["ada", "bea", 2]), json!(["bea", "ada", 0])]
     );
+    assert!(Some(second) < listed[0]["epoch"].as_u64(), "epochs have a floor");
+    assert!(listed[0]["epoch"].as_u64() < listed[1]["epoch"].as_u64());
 
     // Not even the cluster's owner may write there.
     assert_exits(&cluster.run_client(&["propose", LOW_KEY, "sand"]), 5, "only the owner of its shard");
@@ -268,14 +270,26 @@ fn an_earlier_standby_prevents_the_first_participant_and_an_earlier_client_is_se
     let copy = TreeRoot { size: 0, root: Digest([0; 32]) };
     request_as_operator(
         &cluster,
-        Request::FollowLedger { copy, awaited_bytes: 0, reads_units: true, reads_participants: false },
+        Request::FollowLedger {
+            copy,
+            awaited_bytes: 0,
+            reads_units: true,
+            reads_participants: false,
+            entry_level: 0,
+        },
     );
     assert_exits(&cluster.run_client(&["shards", "world/", "--create"]), 5, "too old");
     cluster.crash_coordinator();
     succeeds(&cluster.run_client(&["shards", "world/", "--create"]));
     for reads_participants in [false, true] {
-        let selection =
-            EntrySelection { job: None, from: 0, last: None, reads_units: true, reads_participants };
+        let selection = EntrySelection {
+            job: None,
+            from: 0,
+            last: None,
+            reads_units: true,
+            reads_participants,
+            entry_level: 0,
+        };
         let page = request_as_operator(&cluster, Request::List(selection)).expect("a list");
         assert_eq!(String::from_utf8_lossy(&page).contains("Sharded"), reads_participants);
     }

@@ -225,8 +225,14 @@ fn an_earlier_client_is_sent_no_entry_about_units() {
     // This reply waits for the commit.
     assert_eq!(cluster.worker_status("rack")["faulty_units"][0]["unit"], "gpu 1");
     for reads_units in [false, true] {
-        let selection =
-            EntrySelection { job: None, from: 0, last: None, reads_units, reads_participants: false };
+        let selection = EntrySelection {
+            job: None,
+            from: 0,
+            last: None,
+            reads_units,
+            reads_participants: false,
+            entry_level: 0,
+        };
         let page = request_as_operator(&cluster, Request::List(selection)).expect("a list");
         assert_eq!(String::from_utf8_lossy(&page).contains("UnitQuarantined"), reads_units);
     }
@@ -238,7 +244,13 @@ fn no_entry_about_units_is_written_after_an_earlier_standby_has_connected() {
     let copy = TreeRoot { size: 0, root: Digest([0; 32]) };
     request_as_operator(
         &cluster,
-        Request::FollowLedger { copy, awaited_bytes: 0, reads_units: false, reads_participants: false },
+        Request::FollowLedger {
+            copy,
+            awaited_bytes: 0,
+            reads_units: false,
+            reads_participants: false,
+            entry_level: 0,
+        },
     );
     let mut rack = ScriptedWorker::join(&cluster.token("rack", &[]), &[Unit::Gpu(1)]);
     assert_eq!(rack.next_avoid(), []);

@@ -68,6 +68,7 @@ fn selection(arguments: &LedgerShow, job: Option<JobId>) -> EntrySelection {
         last: arguments.last,
         reads_units: true,
         reads_participants: true,
+        entry_level: wire::limits::ENTRY_LEVEL,
     }
 }
 

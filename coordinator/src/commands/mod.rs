@@ -17,6 +17,7 @@ mod ledger_archive;
 mod ledger_show;
 mod ledger_view;
 mod lock;
+mod locks;
 mod members;
 mod nodes;
 mod pause;
@@ -93,6 +94,7 @@ fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
         | CoordinatorCommand::Get(_)
         | CoordinatorCommand::Delete(_)
         | CoordinatorCommand::Lock(_)
+        | CoordinatorCommand::Locks(_)
         | CoordinatorCommand::Shards(_)
         | CoordinatorCommand::Remove(_)
         | CoordinatorCommand::Abandon(_)
@@ -139,6 +141,7 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Get(arguments) => agreed::get(arguments).await,
         CoordinatorCommand::Delete(arguments) => agreed::delete(arguments).await,
         CoordinatorCommand::Lock(arguments) => Box::pin(lock::run(arguments)).await,
+        CoordinatorCommand::Locks(arguments) => locks::run(arguments).await,
         CoordinatorCommand::Shards(arguments) => shards::run(arguments).await,
         CoordinatorCommand::Example(arguments) => example::run(&arguments),
         CoordinatorCommand::Check(arguments) => check::run(&arguments),

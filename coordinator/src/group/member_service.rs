@@ -2,7 +2,7 @@
 //! transfers of the files that the ledger refers to.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, OnceLock, PoisonError, RwLock,
         atomic::{AtomicBool, Ordering},
@@ -30,7 +30,7 @@ use wire::{
     health::Health,
     identity::{NodeId, SecretKey},
     key_request::{KeyRequest, KeyResponse},
-    limits::GROUP_MEMBERS_MAX,
+    limits::{ENTRY_LEVEL, GROUP_MEMBERS_MAX},
     merkle::TreeRoot,
     message::{BlobName, Hello, Introduction, Request, Welcome},
     peer::{GossipMessage, PeerStatus, RosterEntry},
@@ -104,6 +104,8 @@ pub(super) struct MemberService {
     pub(super) members_read_units: AtomicBool,
     /// Whether the last answer of some member said that it cannot decode the entries about participants.
     pub(super) has_member_without_participants: AtomicBool,
+    /// The entry level that each other member has last named. One that is away and has never answered has 0.
+    pub(super) entry_levels: watch::Sender<BTreeMap<u64, u32>>,
     roster: KnownRoster,
     /// Serves the links of peers. It is that of the last term in which this coordinator has led.
     pub(super) links: watch::Sender<Option<LinkServer>>,
@@ -135,6 +137,7 @@ impl MemberService {
             health: watch::Sender::default(),
             members_read_units: AtomicBool::new(false),
             has_member_without_participants: AtomicBool::new(false),
+            entry_levels: watch::Sender::default(),
             roster,
             links: watch::Sender::new(None),
         })
@@ -296,6 +299,7 @@ impl MemberService {
             moved_to: moved.map(|moved| moved.address),
             reads_units: true,
             reads_participants: true,
+            entry_level: ENTRY_LEVEL,
             tcp: self.tcp.own_tcp(),
         }
     }
@@ -658,6 +662,12 @@ impl MemberGroup for MemberService {
 
     fn none_rejects_participants(&self) -> bool {
         !self.has_member_without_participants.load(Ordering::Relaxed)
+    }
+
+    fn entry_level(&self) -> Option<u32> {
+        let others = self.group().map(|group| other_members(&group)).unwrap_or_default();
+        let levels = self.entry_levels.borrow();
+        others.iter().try_fold(ENTRY_LEVEL, |lowest, member| Some(lowest.min(*levels.get(&member.number)?)))
     }
 
     fn all_read_units(&self) -> bool {

@@ -82,6 +82,12 @@ async fn probe_members(service: &MemberService) {
         service.members_read_units.store(all_read_units, Ordering::Relaxed);
         let has_earlier_member = answers.iter().flatten().any(|known| !known.reads_participants);
         service.has_member_without_participants.store(has_earlier_member, Ordering::Relaxed);
+        let level_of = |member: &Member| {
+            let said = known_entries.get(&member.number).map(|known| known.entry_level);
+            let is_away = away.iter().any(|absent| absent.number == member.number);
+            Some((member.number, said.or(is_away.then_some(0))?))
+        };
+        service.entry_levels.send_replace(other_members(&group).iter().filter_map(level_of).collect());
         let voters = |members: &[Member]| members.iter().filter(|member| member.votes).count();
         let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
         service.health.send_modify(|health| {
@@ -103,7 +109,14 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     let sent = Instant::now();
     let limit = PROBE_TIMEOUT + 2 * connection.round_trip_time();
     match timeout(limit, call(&connection, GroupRequest::Probe { member: group.member(), address })).await {
-        Ok(Ok(GroupResponse::Probed { now_ms, moved_to, reads_units, reads_participants, tcp })) => {
+        Ok(Ok(GroupResponse::Probed {
+            now_ms,
+            moved_to,
+            reads_units,
+            reads_participants,
+            entry_level,
+            tcp,
+        })) => {
             if let Some(address) = moved_to {
                 group.note_reached_at(member.number, address);
             }
@@ -111,7 +124,7 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
             let is_fresh = sent.elapsed() <= PROBE_TIMEOUT;
             ProbeResult::Reachable {
                 clock_offset_ms: is_fresh.then(|| now_ms.wrapping_sub(unix_now_ms()).cast_signed()),
-                known: KnownEntries { reads_units, reads_participants },
+                known: KnownEntries { reads_units, reads_participants, entry_level },
                 tcp,
             }
         }

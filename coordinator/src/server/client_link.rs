@@ -320,8 +320,9 @@ async fn handle_request(
         }
         Request::RotateKey => rotate_key(connection, shared).await?,
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
-        Request::FollowLedger { copy, awaited_bytes, reads_units, reads_participants } => {
-            let _counted = shared.followers.count_standby(KnownEntries { reads_units, reads_participants });
+        Request::FollowLedger { copy, awaited_bytes, reads_units, reads_participants, entry_level } => {
+            let _counted =
+                shared.followers.count_standby(KnownEntries { reads_units, reads_participants, entry_level });
             let ledger = shared.ledger.clone();
             let progress = shared.progress.clone();
             let source = standby::StandbySource { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
@@ -357,6 +358,9 @@ async fn handle_request(
         Request::Participant(request) => {
             return Box::pin(participants::serve_participant(stream, request, client, long_streams, shared))
                 .await;
+        }
+        Request::Locks(request) => {
+            return Box::pin(participants::serve_locks(stream, request, requester, shared)).await;
         }
         Request::Prefix(request) => {
             return Box::pin(participants::serve_prefix(stream, request, requester, long_streams, shared))

@@ -8,6 +8,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicU32, Ordering},
     },
+    time::Duration,
 };
 
 use job::{
@@ -18,12 +19,16 @@ use job::{
     plan::Plan,
     task::has_switch,
 };
-use wire::{capability::Capabilities, group::GroupResponse, identity::NodeId};
+use tokio::time::timeout;
+use transport::Backoff;
+use wire::{capability::Capabilities, group::GroupResponse, identity::NodeId, limits::ENTRY_LEVEL};
 
 use super::member_group::MemberGroup;
 
 /// The list of revoked keys in the state directory, with one hexadecimal key per line.
 const REVOKED_FILE: &str = "revoked";
+/// How long a request waits for the members to name their releases.
+const FIRST_ANSWERS_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Reads the list of revoked keys, so that the leader can move them into the ledger.
 ///
@@ -55,6 +60,7 @@ pub(crate) fn snapshot_response() -> GroupResponse {
 pub(crate) struct KnownEntries {
     pub(crate) reads_units: bool,
     pub(crate) reads_participants: bool,
+    pub(crate) entry_level: u32,
 }
 
 /// Knows whether a member or a standby follows this ledger that would stop at an entry of a later kind.
@@ -62,6 +68,7 @@ pub(crate) struct FollowerReleases {
     group: Option<Arc<dyn MemberGroup>>,
     without_units: EarlierStandbys,
     without_participants: EarlierStandbys,
+    below_entry_level: EarlierStandbys,
 }
 
 /// The standbys that cannot decode one kind of entries.
@@ -95,14 +102,33 @@ impl FollowerReleases {
             group,
             without_units: EarlierStandbys::default(),
             without_participants: EarlierStandbys::default(),
+            below_entry_level: EarlierStandbys::default(),
         }
     }
 
-    pub(crate) fn count_standby(&self, known: KnownEntries) -> [Option<CountedStandby<'_>>; 2] {
+    pub(crate) fn count_standby(&self, known: KnownEntries) -> [Option<CountedStandby<'_>>; 3] {
         [
             self.without_units.count(!known.reads_units),
             self.without_participants.count(!known.reads_participants),
+            self.below_entry_level.count(known.entry_level < ENTRY_LEVEL),
         ]
+    }
+
+    /// Returns whether every member, and every standby of this term, has said that it decodes all entries of this release.
+    pub(crate) fn all_read_every_entry(&self) -> bool {
+        self.below_entry_level.are_absent()
+            && self.group.as_ref().is_none_or(|group| group.entry_level() == Some(ENTRY_LEVEL))
+    }
+
+    /// Waits briefly for the first answer of each member, so that a group that has just started is not taken for an old one.
+    pub(crate) async fn await_first_answers(&self) {
+        let answered = async {
+            let mut backoff = Backoff::between_ms(10, 50);
+            while self.group.as_ref().is_some_and(|group| group.entry_level().is_none()) {
+                backoff.wait().await;
+            }
+        };
+        let _ = timeout(FIRST_ANSWERS_TIMEOUT, answered).await;
     }
 
     pub(crate) fn all_read_units(&self) -> bool {

@@ -155,6 +155,9 @@ pub trait MemberGroup: Send + Sync {
     /// Returns whether no other member has said that it cannot decode the entries about participants.
     fn none_rejects_participants(&self) -> bool;
 
+    /// Returns the lowest [entry level](wire::limits::ENTRY_LEVEL) of the members, or `None` while a first answer is awaited.
+    fn entry_level(&self) -> Option<u32>;
+
     /// Starts transferring the leadership to the member at `address`.
     ///
     /// # Errors

@@ -165,6 +165,14 @@ pub enum RequestRefusal {
     NoShard,
     #[error("this participant has joined a prefix, and awaits no lock")]
     NoLock,
+    #[error("nobody holds the lock `{0}`; `coordinator locks` lists the holders")]
+    NotHeld(String),
+    #[error("the lock `{lock}` is held by {holder} with the number {number}, so nobody was ended")]
+    OtherHolder { lock: String, holder: String, number: u64 },
+    #[error(
+        "a member or standby may be too old to read that a holder was ended; start and upgrade them all first"
+    )]
+    FollowerKnowsNoDismissal,
     #[error(
         "`{prefix}` has keys that others have written, such as `{key}`, so only the cluster's owner may shard it: run \
          `coordinator shards {prefix} --create` on the machine with the coordinator's state directory"
@@ -244,6 +252,7 @@ impl RequestRefusal {
             | Self::Proposal(ProposalError::Key | ProposalError::Value) => RefusalCode::Invalid,
             Self::UnknownJob(_) | Self::Vote(Rejected::UnknownJob(_)) => RefusalCode::UnknownJob,
             Self::NoEntry(_)
+            | Self::NotHeld(_)
             | Self::Participation(ParticipationError::NotSharded(_))
             | Self::Vote(Rejected::UnknownWorker(_)) => RefusalCode::NotFound,
             Self::NoResultYet(_) | Self::NoValueYet(_) => RefusalCode::NotFinished,
@@ -251,7 +260,9 @@ impl RequestRefusal {
             Self::Proposal(ProposalError::NoValue { .. }) => RefusalCode::NoValue,
             Self::Proposal(ProposalError::Version { .. }) => RefusalCode::VersionMismatch,
             Self::Proposal(ProposalError::Sharded { .. }) | Self::NoShard => RefusalCode::NotOwner,
-            Self::Participation(ParticipationError::Absent(_)) => RefusalCode::ParticipantEnded,
+            Self::Participation(ParticipationError::Absent(_) | ParticipationError::Dismissed) => {
+                RefusalCode::ParticipantEnded
+            }
             Self::Batch(refusal) => refusal.code,
             _ => RefusalCode::Other,
         }

@@ -5,6 +5,7 @@ use record::{
     participation::{Departure, Joined, Left, Participation},
 };
 use wire::{
+    locks::{HolderEnd, LockPlace, LockRequest, PlaceState},
     message::{Request, Response},
     participant::{
         Application, LockQueue, OwnedWrite, ParticipantProof, ParticipantRequest, Place, RefusedWrite,
@@ -60,10 +61,16 @@ pub(super) fn requests() -> impl Iterator<Item = Request> {
         PrefixRequest::Shard(PREFIX.to_owned()),
         PrefixRequest::Free(PREFIX.to_owned()),
     ];
-    of_participants.map(Request::Participant).into_iter().chain(about_prefixes.map(Request::Prefix))
+    let end = HolderEnd { lock: "door".to_owned(), number: Some(7), risks_two_holders: false };
+    let about_locks = [LockRequest::List(None), LockRequest::End(end)];
+    of_participants
+        .map(Request::Participant)
+        .into_iter()
+        .chain(about_prefixes.map(Request::Prefix))
+        .chain(about_locks.map(Request::Locks))
 }
 
-pub(super) fn responses() -> [Response; 4] {
+pub(super) fn responses() -> [Response; 5] {
     let key = worker(1).node_id();
     let status = ShardStatus {
         prefix: PREFIX.to_owned(),
@@ -81,11 +88,21 @@ pub(super) fn responses() -> [Response; 4] {
         Response::Place(Place::new(key, 7, 3000, Some(LockQueue { holder: "bea".to_owned(), waiters: 1 }))),
         Response::Written(WriteReceipt { ledger_size: 8, refused }),
         Response::Shards(vec![status]),
+        Response::Locks(vec![LockPlace {
+            lock: "door".to_owned(),
+            state: PlaceState::Holds,
+            name: "ada".to_owned(),
+            operator: "lab".to_owned(),
+            client: key,
+            number: Some(7),
+            age_ms: Some(20),
+            ttl_ms: 3000,
+        }]),
         Response::Update { length_bytes: 9 },
     ]
 }
 
-pub(super) fn records() -> [Record; 5] {
+pub(super) fn records() -> [Record; 7] {
     let participant = worker(1).node_id();
     let client = worker(2).node_id();
     let shard = Shard { range: HashRange::ALL, owner: participant, backup: None, epoch: 7 };
@@ -99,6 +116,8 @@ pub(super) fn records() -> [Record; 5] {
         }),
         Participation::Signed(batch().signed_writes()),
         Participation::Left(Left { participant, cause: Departure::Silent, shards: Vec::new() }),
+        Participation::Floor(1000),
+        Participation::Dismissed { participant, by: client },
         Participation::Freed { prefix: PREFIX.to_owned(), by: client },
     ]
     .map(Record::from)

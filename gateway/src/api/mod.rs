@@ -7,6 +7,7 @@ mod findings;
 pub(crate) mod inspection;
 mod jobs;
 mod load_metrics;
+mod lock_metrics;
 mod metrics;
 mod openapi;
 mod paging;

@@ -16,11 +16,12 @@ use serde::{Deserialize, Serialize};
 use wire::{
     digest::Digest,
     head::{ProvenEntry, SignedHead},
+    locks::LockRequest,
     status::{MemberStatus, WorkerStatus},
 };
 
 use super::{
-    AnyObject, load_metrics,
+    AnyObject, load_metrics, lock_metrics,
     metrics::{self, ExtraMetrics},
     peer_metrics, shard_metrics,
     state::{ApiResult, ApiState},
@@ -73,11 +74,13 @@ async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
         results_usage: client.disk_usage().await.ok(),
     };
     let health = client.health().await.map(|health| metrics::health_text(&health));
+    let locks = client.locks(LockRequest::List(None)).await.map(|places| lock_metrics::text(&places));
     let fleet = shared.fleet.recent(&shared.cluster).await.ok();
     Ok(metrics::text(&view, &rest)
         + &metrics::warnings_text(&view.health.warnings(), false)
         + &load_metrics::text(&view)
         + &peer_metrics::text(&view.peers)
+        + &locks.unwrap_or_default()
         + &shard_metrics::text(&client.shards(None).await.unwrap_or_default())
         + &metrics::units_text(fleet.as_deref())
         + &health.unwrap_or_default())

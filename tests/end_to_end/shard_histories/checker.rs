@@ -16,7 +16,7 @@ use wire::{
 
 const PREFIX: &str = "world/";
 
-/// The owner of a key, and the position since which it has been that.
+/// The owner of a key, and the fencing number since which it has been that.
 #[derive(Debug, Clone, Copy)]
 struct Tenure {
     owner: NodeId,
@@ -29,6 +29,8 @@ pub(super) struct LedgerHistory {
     shards: BTreeMap<NodeId, Shard>,
     tenures: BTreeMap<String, Tenure>,
     batch: Option<SignedWrites>,
+    /// The next fencing number, once there is a floor.
+    next_number: Option<u64>,
     /// The holder and the waiters of the lock, each with its number.
     queue: VecDeque<(NodeId, u64)>,
     /// The number of each holder, in the order in which they held the lock.
@@ -56,18 +58,30 @@ impl LedgerHistory {
     }
 
     fn follow(&mut self, participation: Participation, position: u64) {
+        let number = self.next_number.unwrap_or(position);
+        if matches!(participation, Participation::Joined(_) | Participation::Left(_)) {
+            self.next_number = self.next_number.map(|next| next + 1);
+        }
         match participation {
+            Participation::Floor(mut next) => {
+                assert!(next >= number, "the floor at position {position} lowers the numbers");
+                for (_, of_waiter) in self.queue.iter_mut().skip(1) {
+                    *of_waiter = next;
+                    next += 1;
+                }
+                self.next_number = Some(next);
+            }
             Participation::Joined(joined) => {
                 if matches!(joined.application.subject, Subject::Lock(_)) {
-                    self.queue.push_back((joined.participant, position));
+                    self.queue.push_back((joined.participant, number));
                 }
-                self.reassign(joined.shards, position);
+                self.reassign(joined.shards, position, number);
             }
             Participation::Left(left) => {
                 self.silent_departures += usize::from(left.cause == Departure::Silent);
                 self.queue.retain(|(participant, _)| *participant != left.participant);
                 let departed = self.shards.remove(&left.participant);
-                self.reassign(left.shards, position);
+                self.reassign(left.shards, position, number);
                 if let Some(Shard { range, backup: Some(backup), .. }) = departed {
                     assert_eq!(
                         self.shards[&backup].range.intersection(range),
@@ -77,7 +91,8 @@ impl LedgerHistory {
                 }
             }
             Participation::Signed(signed) => self.batch = Some(signed),
-            Participation::Sharded { .. } | Participation::Freed { .. } => {}
+            Participation::Sharded { .. } | Participation::Freed { .. } | Participation::Dismissed { .. } => {
+            }
         }
         if let Some((_, number)) =
             self.queue.front().filter(|(_, number)| self.holders.last() != Some(number))
@@ -86,7 +101,7 @@ impl LedgerHistory {
         }
     }
 
-    fn reassign(&mut self, changed: Vec<Shard>, position: u64) {
+    fn reassign(&mut self, changed: Vec<Shard>, position: u64, number: u64) {
         self.shards.extend(changed.into_iter().map(|shard| (shard.owner, shard)));
         if self.shards.is_empty() {
             return self.tenures.clear();
@@ -103,7 +118,7 @@ impl LedgerHistory {
                 panic!("{key} has the owners {owners:?} at position {position}")
             };
             if self.tenures.get(key).is_none_or(|tenure| tenure.owner != owner) {
-                self.tenures.insert(key.clone(), Tenure { owner, since: position });
+                self.tenures.insert(key.clone(), Tenure { owner, since: number });
             }
         }
     }

@@ -75,6 +75,7 @@ async fn send_pages(
         }
         page.retain(|(_, entry)| selection.reads_units || !entry.record.is_about_units());
         page.retain(|(_, entry)| selection.reads_participants || !entry.record.is_about_participants());
+        page.retain(|(_, entry)| entry.record.entry_level() <= selection.entry_level);
         // A client takes an empty page for the end.
         if page.is_empty() {
             continue;

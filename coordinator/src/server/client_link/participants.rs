@@ -16,6 +16,7 @@ use wire::{
     codec,
     identity::NodeId,
     limits::{BATCH_BYTES_MAX, LONG_STREAMS_MAX},
+    locks::LockRequest,
     message::Response,
     participant::{ParticipantProof, ParticipantRequest, WriteBatch},
     refusal::{Refusal, RefusalCode},
@@ -85,6 +86,7 @@ pub(super) async fn serve_participant(
     let response = match request {
         ParticipantRequest::Join { proof, application } => {
             let participant = verified(proof)?;
+            shared.followers.await_first_answers().await;
             let join = |reply| ParticipationRequest::Join { participant, application, client, reply };
             Response::Place(call_and_confirm(shared, join).await?)
         }
@@ -132,6 +134,25 @@ async fn receive_batch(stream: &mut Stream, length_bytes: u64) -> Result<WriteBa
         .map_err(|error| Refusal { code: RefusalCode::Invalid, reason: error.to_string() })
         .and_then(|batch| client::participants::check_batch(&batch, bytes.len()).map(|()| batch));
     Ok(batch.map_err(RequestRefusal::Batch)?)
+}
+
+pub(super) async fn serve_locks(
+    stream: &mut Stream,
+    request: LockRequest,
+    by: Requester,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let places = match request {
+        LockRequest::List(lock) => {
+            call_and_confirm(shared, |reply| ParticipationRequest::Locks { lock, reply }).await?
+        }
+        LockRequest::End(_) if !by.is_owner => return Err(RequestRefusal::NotOperator.into()),
+        LockRequest::End(order) => {
+            let end = |reply| ParticipationRequest::EndHolder { order, by: by.key, reply };
+            vec![call_and_confirm_refusal(shared, end).await?]
+        }
+    };
+    send_list(stream, places, Response::Locks).await
 }
 
 pub(super) async fn serve_prefix(

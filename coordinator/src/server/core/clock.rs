@@ -1,4 +1,7 @@
-//! Tells the core the time of the ledger's entries, which advances with the monotonic clock.
+//! Tells the core the time of its timers, which advances with the monotonic clock.
+//!
+//! That time begins at the date of the takeover, so that a period from an earlier term can go on. It dates no entry: a
+//! suspend or a correction moves the machine's clock away from it.
 
 use std::time::{Duration, Instant};
 
@@ -20,8 +23,16 @@ impl TermClock {
     }
 
     pub(super) fn now_ms(&self) -> u64 {
-        let elapsed_ms = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        self.started_ms.saturating_add(elapsed_ms)
+        self.started_ms.saturating_add(self.elapsed_ms())
+    }
+
+    /// Returns when the term began, by the machine's clock as it is now. The result changes when that clock is set.
+    pub(super) fn start_date_ms(&self) -> u64 {
+        unix_now_ms().saturating_sub(self.elapsed_ms())
+    }
+
+    fn elapsed_ms(&self) -> u64 {
+        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
     pub(super) fn instant(&self, at_ms: u64) -> tokio::time::Instant {

@@ -121,7 +121,7 @@ impl Core {
         if let Some(job) = entry.record.job() {
             self.jobs.watch(job);
         }
-        self.trace_record(&entry.record, entry.at_ms);
+        self.trace_record(&entry.record, self.driver.machine().now_ms());
         self.announce_units(&entry.record);
         self.admission.apply(&entry);
         if let Some(entries) = entry.record.job().and_then(|job| self.jobs.get_mut(job)?.entries.as_mut())

@@ -27,6 +27,7 @@ use wire::{
     ids::JobId,
     job_work::JobWork,
     load::{ReplicaDetail, WorkerLoad},
+    locks::{HolderEnd, LockPlace},
     message::{AuditOrder, CoordinatorMessage, RunStderr, WorkerIntroduction},
     open_vote::OpenVote,
     participant::{Application, OwnedWrite, Place, SignedWrites, WriteReceipt},
@@ -398,6 +399,16 @@ pub enum ParticipationRequest {
     EndSilent,
     /// Gives every participant a fresh period.
     RenewAll,
+    /// Lists the participants of one lock, or of all.
+    Locks {
+        lock: Option<String>,
+        reply: oneshot::Sender<Result<Vec<LockPlace>, RequestRefusal>>,
+    },
+    EndHolder {
+        order: HolderEnd,
+        by: NodeId,
+        reply: oneshot::Sender<Result<LockPlace, RequestRefusal>>,
+    },
     /// Lists the shards of one prefix, or of all.
     Shards {
         prefix: Option<String>,

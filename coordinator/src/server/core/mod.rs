@@ -42,7 +42,7 @@ use std::{sync::Arc, time::Duration};
 
 use driver::{Driver, DriverStep, Order};
 use job::comparison::Finding;
-use ledger::LedgerError;
+use ledger::{LedgerError, unix_now_ms};
 use record::{
     ledger::{Enrolment, NoteTopic, Record},
     setting::ClusterSetting,
@@ -130,6 +130,7 @@ impl Core {
             tokio::select! {
                 () = stop.cancelled() => break,
                 Ok(()) = progress.changed() => {
+                    self.read_date();
                     let progress = progress.borrow_and_update().clone();
                     self.on_committed(&progress)?;
                 }
@@ -137,6 +138,7 @@ impl Core {
                     if !is_open {
                         break;
                     }
+                    self.read_date();
                     self.sync_unit_recording();
                     self.sweep_timeline();
                     for event in batch.drain(..) {
@@ -146,6 +148,7 @@ impl Core {
                 }
                 () = &mut timer => {
                     timer.as_mut().reset(tokio::time::Instant::now() + IDLE_TIMEOUT);
+                    self.read_date();
                     self.sync_unit_recording();
                     self.driver.handle_timeout(self.clock.now_ms());
                     self.run_steps();
@@ -159,6 +162,11 @@ impl Core {
         self.driver.make_urgent();
         self.flush_entries();
         Ok(())
+    }
+
+    /// Dates the entries of this round by the machine's clock.
+    fn read_date(&mut self) {
+        self.driver.decider().set_clock(unix_now_ms());
     }
 
     /// Returns the ledger's state, including uncommitted entries.

@@ -201,7 +201,7 @@ impl Core {
     }
 
     fn status(&self) -> Vec<JobStatus> {
-        let mut jobs = queries::jobs(self.state(), self.clock.now_ms(), |id, _| {
+        let mut jobs = queries::jobs(self.state(), self.driver.machine().date_ms(), |id, _| {
             let now = self.progress(id)?;
             let Some(record) = self.jobs.get(id) else { return Some(now) };
             // Report only committed counts, and omit a job whose submission is not committed.

@@ -74,6 +74,7 @@ impl Core {
             agreed_changes: shared.agreed.clone(),
         };
         let takeover = core.read_jobs(applied, &shared.ledger, &rows)?;
+        core.read_date();
         core.driver.take_over(takeover, core.clock.now_ms());
         for definition in core.jobs.definitions() {
             core.stores.hold_pieces(&definition.plan);

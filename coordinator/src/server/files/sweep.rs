@@ -7,7 +7,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map},
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 use ledger::{LedgerError, NeededFiles, unix_now_ms};
@@ -17,6 +17,32 @@ use super::FileKeeper;
 
 /// How long the log may go on without naming a file that has arrived.
 const UNNAMED_MS_MAX: u64 = 60 * 60 * 1000;
+/// A smaller step of the clock hardly shortens that time.
+const CLOCK_STEP_MIN: Duration = Duration::from_mins(1);
+
+/// Notices when the machine's clock is set forward, which makes a new file look old.
+#[derive(Debug)]
+struct ClockSteps {
+    looked: Instant,
+    date: SystemTime,
+    last_step: Option<Instant>,
+}
+
+impl ClockSteps {
+    fn new() -> Self {
+        Self { looked: Instant::now(), date: SystemTime::now(), last_step: None }
+    }
+
+    fn look(&mut self) {
+        let has_stepped =
+            self.date.elapsed().is_ok_and(|passed| passed > self.looked.elapsed() + CLOCK_STEP_MIN);
+        *self = Self { last_step: has_stepped.then(Instant::now).or(self.last_step), ..Self::new() };
+    }
+
+    fn is_steady(&self) -> bool {
+        self.last_step.is_none_or(|step| step.elapsed() > Duration::from_millis(UNNAMED_MS_MAX))
+    }
+}
 
 /// Whether other coordinators may send files to this one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +62,7 @@ pub(super) struct FoundNeeds {
 pub(super) struct Sweeper {
     company: Company,
     started: SystemTime,
+    clock: ClockSteps,
     /// The pieces of each open job. Finding them requires planning the job.
     pieces: BTreeMap<JobId, Vec<Digest>>,
     /// The released files that are still here, each with the time of its release.
@@ -49,6 +76,7 @@ impl Sweeper {
         Self {
             company,
             started: SystemTime::now(),
+            clock: ClockSteps::new(),
             pieces: BTreeMap::new(),
             released: BTreeMap::new(),
             files_seen: 0,
@@ -84,6 +112,7 @@ impl Sweeper {
         self.released.extend(keeper.ledger.take_released_files());
         // Read first, so that every entry up to this time is among those that name the needed files.
         let ledger_ms = keeper.ledger.head()?.head.at_ms;
+        self.clock.look();
         let FoundNeeds { mut needed, knows_pieces } = self.needed(keeper)?;
         let mut present = keeper.present();
         self.files_seen = present.len();
@@ -110,7 +139,8 @@ impl Sweeper {
         };
         let is_due = |arrived_ms: u64| {
             let is_released = self.released.get(&file).is_some_and(|released_ms| arrived_ms <= *released_ms);
-            is_released || arrived_ms.saturating_add(UNNAMED_MS_MAX) < ledger_ms.min(unix_now_ms())
+            let is_old = arrived_ms.saturating_add(UNNAMED_MS_MAX) < ledger_ms.min(unix_now_ms());
+            is_released || (is_old && self.clock.is_steady())
         };
         if self.company == Company::Alone || arrived_ms().is_some_and(is_due) {
             place.store.remove_unused(&place.digest);

@@ -169,8 +169,13 @@ fn describe_participation(participation: &Participation) -> String {
             let cause = match cause {
                 Departure::Requested => "as it asked",
                 Departure::Silent => "without heartbeats",
+                Departure::Forced => "by force, perhaps while it was at work",
             };
             format!("left        participant {} {cause}{}", participant.short(), describe_shards(shards))
+        }
+        Participation::Floor(floor) => format!("floor       lock numbers and epochs go on from {floor}"),
+        Participation::Dismissed { participant, by } => {
+            format!("dismissed   participant {} by {}", participant.short(), by.short())
         }
         Participation::Signed(signed) => {
             let participant = signed.participant().short();

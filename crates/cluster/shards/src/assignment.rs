@@ -4,7 +4,7 @@
 //! owner of the smaller neighbouring range, so a departure always merges two shards into one.
 //!
 //! Each function takes all shards of a prefix in the order of their ranges, and returns those that change. `epoch` is the
-//! position of the entry that records the change.
+//! fencing number of the entry that records the change.
 
 use std::cmp::Reverse;
 

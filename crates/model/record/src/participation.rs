@@ -13,6 +13,9 @@ use wire::{
 
 use crate::agreed::{SETTINGS_PREFIX, check_text};
 
+/// Fencing numbers must stay below 2^53, so that a double holds them. This floor leaves room for 2^46 more.
+pub const FLOOR_MAX: u64 = (1 << 53) - (1 << 46);
+
 /// An event about participants or sharded prefixes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Participation {
@@ -30,6 +33,14 @@ pub enum Participation {
     Left(Left),
     /// The entries that follow directly may be these writes, in this order. Refused ones are absent.
     Signed(SignedWrites),
+    /// The fencing numbers, which are the numbers of locks and the epochs of shards, go on from this one. Those who wait
+    /// for a lock get new numbers.
+    Floor(u64),
+    /// The cluster's owner has ended the holder of a lock. No leader renews its lease, but it holds the lock until it leaves.
+    Dismissed {
+        participant: NodeId,
+        by: NodeId,
+    },
 }
 
 /// A participant has got a shard, or the last place in the queue of a lock.
@@ -57,6 +68,8 @@ pub enum Departure {
     Requested,
     /// Its heartbeats have stopped.
     Silent,
+    /// The cluster's owner has passed its lock on, without waiting for it to stop.
+    Forced,
 }
 
 /// Why a request or an entry about participants is invalid.
@@ -91,6 +104,12 @@ pub enum ParticipationError {
         .0.short()
     )]
     Absent(NodeId),
+    #[error("the cluster's owner has ended this holder")]
+    Dismissed,
+    #[error("participant {} holds no lock", .0.short())]
+    NoHolder(NodeId),
+    #[error("the floor {floor} must be from {next} to {FLOOR_MAX}")]
+    Floor { floor: u64, next: u64 },
     #[error("the shards do not give each key one owner, and each owner another participant as its backup")]
     Shards,
     #[error("the shard of participant {} has epoch {epoch}, and not {due}", owner.short())]

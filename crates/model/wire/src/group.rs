@@ -143,6 +143,9 @@ pub enum GroupResponse {
         /// Whether the responder can decode the entries about participants.
         #[serde(default)]
         reads_participants: bool,
+        /// The responder's [`ENTRY_LEVEL`](crate::limits::ENTRY_LEVEL).
+        #[serde(default)]
+        entry_level: u32,
         /// The `host:port` at which the responder also takes connections over TCP.
         #[serde(default)]
         tcp: Option<String>,

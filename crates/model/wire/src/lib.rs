@@ -30,6 +30,7 @@ pub mod key_change;
 pub mod key_request;
 pub mod limits;
 pub mod load;
+pub mod locks;
 pub mod memory;
 pub mod merkle;
 pub mod message;

@@ -30,6 +30,10 @@ impl SharedLimit {
 
 /// A peer with a different version gets an error message that explains the mismatch.
 pub const PROTOCOL_VERSION: u32 = 2;
+
+/// Says which kinds of ledger entry this release can decode. A release that adds kinds raises it. Those up to `7cd7bf7`
+/// name no level, which counts as 0.
+pub const ENTRY_LEVEL: u32 = 1;
 pub const ALPN: &[u8] = b"quorate/2";
 
 /// The maximum size of a control frame. Larger values are sent as blobs.

@@ -28,6 +28,7 @@ use crate::{
     ids::JobId,
     key_request::KeyRequest,
     load::{ReplicaDetail, WorkerLoad},
+    locks::{LockPlace, LockRequest},
     merkle::TreeRoot,
     open_vote::OpenVote,
     participant::{ParticipantRequest, Place, WriteReceipt},
@@ -428,6 +429,9 @@ pub enum Request {
         /// Whether the client can decode the entries about participants.
         #[serde(default)]
         reads_participants: bool,
+        /// The client's [`ENTRY_LEVEL`](crate::limits::ENTRY_LEVEL).
+        #[serde(default)]
+        entry_level: u32,
     },
     /// Lists the coordinators of the group. The response is [`Response::Members`].
     Members,
@@ -517,6 +521,7 @@ pub enum Request {
     RotateKey,
     Participant(ParticipantRequest),
     Prefix(PrefixRequest),
+    Locks(LockRequest),
     /// The response is a [`Response::View`] of a [`TimelineView`](crate::timeline::TimelineView).
     Timeline(TimelineQuery),
     /// The response is a [`Response::View`] of [`TaskReplicas`](crate::timeline::TaskReplicas).
@@ -555,6 +560,9 @@ pub struct EntrySelection {
     /// The same for the entries about participants.
     #[serde(default)]
     pub reads_participants: bool,
+    /// The client's [`ENTRY_LEVEL`](crate::limits::ENTRY_LEVEL). The list leaves out the entries above it.
+    #[serde(default)]
+    pub entry_level: u32,
 }
 
 /// The jobs that match a search string.
@@ -669,6 +677,7 @@ pub enum Response {
     Place(Place),
     Written(WriteReceipt),
     Shards(Vec<ShardStatus>),
+    Locks(Vec<LockPlace>),
     /// An encoded [`PrefixUpdate`](crate::shards::PrefixUpdate) follows.
     Update {
         length_bytes: u64,

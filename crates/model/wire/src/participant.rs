@@ -100,8 +100,8 @@ pub struct Place {
     /// The participant's public key.
     #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub key: NodeId,
-    /// The position of the ledger entry in which it has joined. Each holder of a lock has a higher number than all
-    /// earlier ones.
+    /// For a prefix, the position of the ledger entry in which it has joined. Each holder of a lock has a higher number
+    /// than all earlier ones. The number of a waiter may still rise.
     pub number: u64,
     /// The time between two heartbeats.
     pub heartbeat_ms: u64,

@@ -60,7 +60,7 @@ pub struct Shard {
     pub owner: NodeId,
     /// The participant that gets the range when the owner leaves. `None` if the owner is alone.
     pub backup: Option<NodeId>,
-    /// The position of the ledger entry in which the owner last gained keys.
+    /// The fencing number of the ledger entry in which the owner last gained keys.
     pub epoch: u64,
 }
 
@@ -88,7 +88,7 @@ pub struct ShardStatus {
     pub backup: Option<String>,
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub backup_key: Option<NodeId>,
-    /// The position of the ledger entry in which the owner last gained keys, or since which there is no owner.
+    /// Rises whenever the owner gains keys, and when the last owner leaves.
     pub epoch: u64,
     /// The number of the shard's keys that have a value.
     pub keys: u64,

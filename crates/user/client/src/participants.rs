@@ -6,6 +6,7 @@ use wire::{
     codec,
     identity::SecretKey,
     limits::{BATCH_BYTES_MAX, BATCH_WRITES_MAX, PREFIX_UPDATE_BYTES_MAX},
+    locks::{LockPlace, LockRequest},
     message::{Request, Response},
     participant::{Application, ParticipantProof, ParticipantRequest, Place, WriteBatch, WriteReceipt},
     refusal::{Refusal, RefusalCode},
@@ -84,6 +85,18 @@ impl Client {
             Response::Written(receipt) => Ok(receipt),
             other => Err(unexpected(&other)),
         }
+    }
+
+    /// Lists the participants of locks, or ends a holder.
+    ///
+    /// # Errors
+    /// As [`Client::request`].
+    pub async fn locks(&self, request: LockRequest) -> Result<Vec<LockPlace>, CommandError> {
+        self.list(Request::Locks(request), |response| match response {
+            Response::Locks(places) => Ok(places),
+            other => Err(other),
+        })
+        .await
     }
 
     /// Lists the shards of one prefix, or of all.

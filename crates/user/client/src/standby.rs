@@ -37,6 +37,7 @@ impl Client {
             awaited_bytes: names.len() as u64,
             reads_units: true,
             reads_participants: true,
+            entry_level: wire::limits::ENTRY_LEVEL,
         };
         let stream = self.send(request, vec![names]).await?;
         Ok(LedgerStream { stream, is_answered: false })

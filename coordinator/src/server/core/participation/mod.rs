@@ -3,6 +3,8 @@
 //! The ledger has who takes part and who owns what. Only the leader knows of heartbeats, so a new leader gives every
 //! participant a fresh period.
 
+mod floor;
+mod locks;
 mod prefixes;
 mod presence;
 mod writes;
@@ -29,6 +31,8 @@ pub(super) struct LiveParticipants {
     rates: BTreeMap<NodeId, WriteRate>,
     lock_waiters: BTreeMap<NodeId, oneshot::Sender<Result<Place, RequestRefusal>>>,
     followers: BTreeMap<String, PrefixFollowers>,
+    /// The [start of the term](super::clock::TermClock::start_date_ms) as it was dated at this term's last floor.
+    floor_start_ms: Option<u64>,
 }
 
 impl LiveParticipants {
@@ -40,6 +44,7 @@ impl LiveParticipants {
             rates: BTreeMap::new(),
             lock_waiters: BTreeMap::new(),
             followers: BTreeMap::new(),
+            floor_start_ms: None,
         }
     }
 
@@ -89,6 +94,13 @@ impl Core {
             ParticipationRequest::Attendance(reply) => drop(reply.send(self.attendance())),
             ParticipationRequest::EndSilent => self.end_silent(),
             ParticipationRequest::RenewAll => self.participants.heartbeats.renew_all(self.clock.now_ms()),
+            ParticipationRequest::Locks { lock, reply } => {
+                self.reply(reply, self.lock_places(lock.as_deref()))
+            }
+            ParticipationRequest::EndHolder { order, by, reply } => {
+                let holder = self.end_holder(order, by);
+                self.reply(reply, holder);
+            }
             ParticipationRequest::Shards { prefix, reply } => {
                 let shards = self.shard_statuses(prefix.as_deref());
                 self.reply(reply, shards);
@@ -110,6 +122,11 @@ impl Core {
 
     fn feed(&mut self, prefix: String, step: FeedStep) {
         self.driver.when_durable(DeferredAction::Feed(prefix, Box::new(step)));
+    }
+
+    /// Returns whether floors and dismissals may be written. A ledger with a floor has left earlier releases behind.
+    fn followers_read_floors(&self) -> bool {
+        self.state().participants().has_floor() || self.followers.all_read_every_entry()
     }
 
     /// Refuses the first entry about participants while a coordinator follows that would stop at it.

@@ -1,6 +1,9 @@
 //! Records the arrival and the departure of participants, and passes their shards and locks on.
 
-use record::participation::{Departure, Joined, Left, Participation, ParticipationError, check_application};
+use record::{
+    participation::{Departure, Joined, Left, Participation, ParticipationError, check_application},
+    state::participants::Participant,
+};
 use shards::assignment;
 use tokio::sync::oneshot;
 use tracing::{debug, info};
@@ -41,6 +44,7 @@ impl Core {
         check_application(&application)?;
         self.check_followers_read_participants()?;
         self.check_room_for_participant(client)?;
+        self.raise_floor_if_due();
         let subject = application.subject.clone();
         let mut shards = Vec::new();
         if let Subject::Prefix(prefix) = &subject {
@@ -50,7 +54,7 @@ impl Core {
             if current.len() >= SHARDS_MAX {
                 return Err(RequestRefusal::TooManyShards(prefix.clone()));
             }
-            shards = assignment::split(current, key, self.state().size());
+            shards = assignment::split(current, key, self.next_number());
         }
         debug!(participant = %key.short(), name = %application.name, %subject, "a participant joined");
         let joined = Joined { participant: key, client, application, shards: shards.clone() };
@@ -81,15 +85,21 @@ impl Core {
         Err(RequestRefusal::TooManyParticipants { all, operator: operator.to_owned(), own })
     }
 
+    /// Returns a participant whose lease may be renewed.
+    fn living(&self, key: NodeId) -> Result<&Participant, ParticipationError> {
+        let participant = self.state().participants().get(key)?;
+        if participant.is_dismissed { Err(ParticipationError::Dismissed) } else { Ok(participant) }
+    }
+
     pub(super) fn hear(&mut self, key: NodeId) -> Result<(), RequestRefusal> {
-        let ttl_ms = self.state().participants().get(key)?.application.ttl_ms;
+        let ttl_ms = self.living(key)?.application.ttl_ms;
         self.participants.heartbeats.hear(key, ttl_ms, self.clock.now_ms());
         Ok(())
     }
 
     fn place_of(&self, key: NodeId) -> Result<Place, RequestRefusal> {
         let participants = self.state().participants();
-        let participant = participants.get(key)?;
+        let participant = self.living(key)?;
         let mut waits_for = None;
         if let Subject::Lock(lock) = &participant.application.subject {
             let mut ahead = participants.queue(lock).take_while(|other| *other != key);
@@ -140,12 +150,13 @@ impl Core {
         }
     }
 
-    fn end_participant(&mut self, key: NodeId, cause: Departure) -> Result<(), RequestRefusal> {
+    pub(super) fn end_participant(&mut self, key: NodeId, cause: Departure) -> Result<(), RequestRefusal> {
+        let subject = self.state().participants().get(key)?.application.subject.clone();
+        self.raise_floor_if_due();
         let participants = self.state().participants();
-        let subject = participants.get(key)?.application.subject.clone();
         let shards = match &subject {
             Subject::Prefix(prefix) => {
-                assignment::merge(participants.prefix(prefix)?.shards(), key, self.state().size())
+                assignment::merge(participants.prefix(prefix)?.shards(), key, self.next_number())
             }
             Subject::Lock(_) => Vec::new(),
         };

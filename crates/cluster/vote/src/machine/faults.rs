@@ -39,14 +39,14 @@ impl Machine {
         job: Option<JobId>,
     ) -> Option<QuarantineReason> {
         let record = self.standing(&worker)?.engine(engine);
-        let recent = self.state.recent_dissents().of_engine(&worker, engine, self.now_ms);
+        let recent = self.state.recent_dissents().of_engine(&worker, engine, self.date_ms());
         match record.fault() {
             Some(QuarantineReason::WrongInARow(_)) if self.is_left_to_cards(&worker, engine, &recent) => {}
             Some(reason) => return Some(reason),
             None => {}
         }
         // Only a new dissent is judged, so an upgrade judges no earlier behaviour.
-        if recent.last_ms.is_none_or(|last_ms| last_ms < self.now_ms) {
+        if recent.last_ms.is_none_or(|last_ms| last_ms < self.date_ms()) {
             return None;
         }
         let units = self.state.units().quarantined(&worker);
@@ -72,7 +72,7 @@ impl Machine {
         let mut replacements = Vec::new();
         for (id, worker) in self.roster.iter().filter(|(_, worker)| worker.is_elector()) {
             for (engine, device) in worker.usable_engines() {
-                if self.state.recent_dissents().of_engine(id, *engine, self.now_ms).is_empty() {
+                if self.state.recent_dissents().of_engine(id, *engine, self.date_ms()).is_empty() {
                     replacements.push(Replacement { id, worker, engine: *engine, device });
                 }
             }

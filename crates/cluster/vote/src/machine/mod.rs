@@ -154,6 +154,8 @@ pub struct Machine {
     violation: Option<RuleViolation>,
     /// The time of the current input.
     now_ms: u64,
+    /// See [`Machine::set_clock`].
+    clock_ms: Option<u64>,
     /// Workers whose standing may require a quarantine, each with the job that changed the standing.
     suspects: BTreeSet<(NodeId, Option<JobId>)>,
     /// See [`Input::UnitRecording`].
@@ -179,6 +181,7 @@ impl Machine {
             state: State::default(),
             violation: None,
             now_ms: 0,
+            clock_ms: None,
             suspects: BTreeSet::new(),
             records_units: true,
             unwritten: UnwrittenBallots::default(),
@@ -230,8 +233,29 @@ impl Machine {
         }
     }
 
+    /// Dates the next entries by this reading of a clock, which may jump. No timer depends on it. Until the first call,
+    /// the time of each input serves as its date.
+    pub fn set_clock(&mut self, unix_ms: u64) {
+        self.clock_ms = Some(unix_ms);
+    }
+
+    /// The time of the last input.
+    pub fn now_ms(&self) -> u64 {
+        self.now_ms
+    }
+
+    /// The current date, which can be compared with those in the state.
+    pub fn date_ms(&self) -> u64 {
+        self.state.date_at(self.clock_ms.unwrap_or(self.now_ms))
+    }
+
     fn append(&mut self, record: Record) {
-        let entry = self.state.stamp(record, self.now_ms);
+        let mut entry = self.state.stamp(record, self.clock_ms.unwrap_or(self.now_ms));
+        if let Record::Decided(decided) = &mut entry.record {
+            // The tally knows only the time of the timers.
+            let took_ms = self.now_ms.saturating_sub(decided.opened_ms);
+            decided.opened_ms = entry.at_ms.saturating_sub(took_ms);
+        }
         if let Some(violation) = self.state.apply(&entry).into_iter().next() {
             self.violation.get_or_insert(violation);
         }

@@ -22,7 +22,8 @@ impl Machine {
         }
         self.roster.join(id, arrival, self.state.standings().quarantined_engines(&id), now_ms);
         self.quarantine_siblings(id);
-        self.roster.sync_units(&id, self.state.units());
+        // These quarantines precede every lease of this connection.
+        self.roster.sync_units(&id, self.state.units(), 0);
         self.resync_worker(id, now_ms);
         self.schedule.restart_search(id, &mut self.jobs, &self.roster);
     }
@@ -68,8 +69,10 @@ impl Machine {
     }
 
     fn sync_standing(&mut self, worker: NodeId) {
+        let date_ms = self.date_ms();
         let standing = self.state.standings().get(&worker);
-        if standing.is_some_and(|standing| self.roster.sync_standing(worker, standing, self.now_ms)) {
+        if standing.is_some_and(|standing| self.roster.sync_standing(worker, standing, self.now_ms, date_ms))
+        {
             self.standing_changed(worker);
         }
     }

@@ -97,7 +97,7 @@ impl Machine {
     /// Quarantines a unit of this engine whose dissents repeat, unless the engine has no other unit left. That fault
     /// is the engine's, whose quarantine ends by itself.
     pub(super) fn quarantine_faulty_unit(&mut self, worker: NodeId, engine: Engine, job: Option<JobId>) {
-        let recent = self.state.recent_dissents().of_engine(&worker, engine, self.now_ms);
+        let recent = self.state.recent_dissents().of_engine(&worker, engine, self.date_ms());
         let Some(known) = self.roster.get(&worker) else { return };
         let topology = &known.units.topology;
         let Some(unit) = recent.faulty_unit(topology) else { return };
@@ -145,7 +145,7 @@ impl Machine {
     /// Follows a change in the quarantines of a worker's units. An engine without a usable unit loses its leases.
     pub(super) fn sync_units(&mut self, worker: NodeId) {
         self.quarantine_siblings(worker);
-        if !self.roster.sync_units(&worker, self.state.units()) {
+        if !self.roster.sync_units(&worker, self.state.units(), self.now_ms) {
             return;
         }
         self.standing_changed(worker);

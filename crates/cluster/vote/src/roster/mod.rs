@@ -137,7 +137,8 @@ impl WorkerRoster {
             self.enrol(*id, enrolment.operator.clone(), enrolment.engines.clone());
         }
         for (id, standing) in state.standings().iter() {
-            self.sync_standing(*id, standing, now_ms);
+            // The time of a term begins at its date.
+            self.sync_standing(*id, standing, now_ms, now_ms);
         }
     }
 
@@ -350,12 +351,12 @@ impl WorkerRoster {
 
     /// Copies the quarantines of a worker's units from the records. Returns whether an engine has lost its last usable
     /// unit, or has one again.
-    pub(crate) fn sync_units(&mut self, id: &NodeId, records: &UnitRecords) -> bool {
+    pub(crate) fn sync_units(&mut self, id: &NodeId, records: &UnitRecords, now_ms: u64) -> bool {
         let mut is_changed = false;
         self.change(id, |worker| {
             let exhausted = |units: &NamedUnits| ENGINES.map(|engine| units.is_exhausted(engine));
             let before = exhausted(&worker.units);
-            worker.units.sync(id, records);
+            worker.units.sync(id, records, now_ms);
             worker.count_card_slots();
             is_changed = exhausted(&worker.units) != before;
         });
@@ -364,13 +365,20 @@ impl WorkerRoster {
 
     /// Updates a worker's usable engines and quarantine timers from its standing. Returns whether the usable
     /// engines changed.
-    pub(crate) fn sync_standing(&mut self, id: NodeId, standing: &Standing, now_ms: u64) -> bool {
+    pub(crate) fn sync_standing(
+        &mut self,
+        id: NodeId,
+        standing: &Standing,
+        now_ms: u64,
+        date_ms: u64,
+    ) -> bool {
         for engine in ENGINES {
             let record = standing.engine(engine);
             let due = RosterTimer::Quarantine(id, engine);
             if let Some(quarantine) = record.quarantine {
                 // The clock that began the quarantine may have been ahead.
-                let end_ms = quarantine.until_ms.min(now_ms.saturating_add(record.quarantine_ms()));
+                let left_ms = quarantine.until_ms.saturating_sub(date_ms).min(record.quarantine_ms());
+                let end_ms = now_ms.saturating_add(left_ms);
                 self.timers.insert((*self.quarantine_ends.entry((id, engine)).or_insert(end_ms), due));
             } else if let Some(end_ms) = self.quarantine_ends.remove(&(id, engine)) {
                 self.timers.remove(&(end_ms, due));
@@ -445,14 +453,14 @@ mod tests {
                 standings.get(&WORKER).unwrap().engine(engine).fault().expect("both engines are at fault");
             standings.quarantine(WORKER, engine, reason, 0);
             assert_eq!(standings.get(&WORKER).unwrap().engine(engine).fault(), None);
-            assert!(roster.sync_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
+            assert!(roster.sync_standing(WORKER, standings.get(&WORKER).unwrap(), 0, 0));
         }
         assert_eq!(roster.electors(), 0);
         let Some((_, RosterTimer::Quarantine(worker, engine))) = roster.take_timer() else {
             panic!("a quarantine ends by itself")
         };
         standings.readmit(worker, engine);
-        assert!(roster.sync_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
+        assert!(roster.sync_standing(WORKER, standings.get(&WORKER).unwrap(), 0, 0));
         assert_eq!((roster.electors(), roster.timers()), (1, 1));
     }
 

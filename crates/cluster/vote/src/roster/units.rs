@@ -8,7 +8,7 @@ pub(crate) struct NamedUnits {
     /// Sorted.
     named: Vec<Unit>,
     pub(crate) topology: CoreTopology,
-    /// The named units that are in quarantine, each with the start of that.
+    /// The named units that are in quarantine, each with the start of that on the clock of the leases.
     quarantined: Vec<(Unit, u64)>,
     /// The engines that have named units, all of which are in quarantine.
     exhausted: Vec<Engine>,
@@ -21,10 +21,11 @@ impl NamedUnits {
         Self { named, topology, ..Self::default() }
     }
 
-    /// Copies the quarantines from the records.
-    pub(super) fn sync(&mut self, worker: &NodeId, records: &UnitRecords) {
+    /// Copies the quarantines from the records. New ones begin at `now_ms`.
+    pub(super) fn sync(&mut self, worker: &NodeId, records: &UnitRecords, now_ms: u64) {
         let quarantined = records.quarantined(worker).filter(|(unit, _)| self.contains(*unit));
-        self.quarantined = quarantined.map(|(unit, quarantine)| (unit, quarantine.since_ms)).collect();
+        self.quarantined =
+            quarantined.map(|(unit, _)| (unit, self.quarantined_since_ms(unit).unwrap_or(now_ms))).collect();
         let engines = self.quarantined.iter().map(|(unit, _)| unit.engine());
         let mut engines: Vec<Engine> = engines.collect();
         engines.dedup();

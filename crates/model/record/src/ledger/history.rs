@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
 use wire::{digest::Digest, identity::NodeId, ids::JobId};
 
 use super::{Decided, Record, Submitted};
+use crate::participation::{Departure, Left, Participation};
 
 impl Record {
     /// Returns whether this is a record about units, which the releases up to `4d0b393` cannot decode.
@@ -26,6 +27,20 @@ impl Record {
     #[must_use]
     pub fn is_about_participants(&self) -> bool {
         matches!(self, Self::Participation(_))
+    }
+
+    /// Returns the lowest [`ENTRY_LEVEL`](wire::limits::ENTRY_LEVEL) of a release that can decode this record.
+    #[must_use]
+    pub fn entry_level(&self) -> u32 {
+        match self {
+            Self::Participation(participation) => match **participation {
+                Participation::Floor(_)
+                | Participation::Dismissed { .. }
+                | Participation::Left(Left { cause: Departure::Forced, .. }) => 1,
+                _ => 0,
+            },
+            _ => 0,
+        }
     }
 }
 

@@ -209,8 +209,9 @@ impl State {
                     .extend(self.participants.apply_write(&mut self.agreed, agreed, position, at_ms).err());
             }
             Record::Participation(record) => {
-                violations
-                    .extend(self.participants.apply(record, &self.agreed, position).err().map(Into::into));
+                violations.extend(
+                    self.participants.apply(record, &self.agreed, position, at_ms).err().map(Into::into),
+                );
             }
             Record::UnitsScreened(screened) => self.count_screening(screened),
             Record::UnitsVoted(voted) => self.units.count_right_ballots(voted, at_ms),
@@ -375,7 +376,13 @@ impl State {
     pub fn stamp(&self, record: Record, now_ms: u64) -> Entry {
         let job = record.job().and_then(|job| self.job(job));
         let at_ms = now_ms.max(job.map_or(0, |job| job.last_entry_ms));
-        Entry { at_ms: if may_follow(self.at_ms, at_ms) { at_ms } else { self.at_ms }, record }
+        Entry { at_ms: self.date_at(at_ms), record }
+    }
+
+    /// Returns the date of an entry that is written when the clock shows `clock_ms`. After a short step back, the date
+    /// stands still until the clock has caught up.
+    pub fn date_at(&self, clock_ms: u64) -> u64 {
+        if may_follow(self.at_ms, clock_ms) { clock_ms } else { self.at_ms }
     }
 
     /// Completes a state that was read from a snapshot with the key in the ledger's first entry.

@@ -28,7 +28,9 @@ use super::violation::RuleViolation;
 use crate::{
     agreed::{Agreed, AgreedValues},
     ledger::Record,
-    participation::{Joined, Left, Participation, ParticipationError, check_application, check_prefix},
+    participation::{
+        FLOOR_MAX, Joined, Left, Participation, ParticipationError, check_application, check_prefix,
+    },
 };
 
 /// All participants, with what they own, hold and await.
@@ -41,11 +43,28 @@ pub struct Participants {
     locks: BTreeMap<String, VecDeque<NodeId>>,
     /// The signature whose writes may follow.
     open_batch: Option<SignedWrites>,
+    /// The next fencing number. Until the first floor, the position of an entry serves as its number.
+    #[serde(default)]
+    next_number: Option<u64>,
 }
 
 impl Participants {
     pub fn is_empty(&self) -> bool {
-        self.by_key.is_empty() && self.prefixes.is_empty()
+        self.by_key.is_empty() && self.prefixes.is_empty() && !self.has_floor()
+    }
+
+    pub fn has_floor(&self) -> bool {
+        self.next_number.is_some()
+    }
+
+    /// Returns the fencing number of the next entry, which has this position.
+    pub fn next_number(&self, position: u64) -> u64 {
+        self.next_number.unwrap_or(position)
+    }
+
+    /// Returns the names of the locks that have a holder.
+    pub fn locks(&self) -> impl Iterator<Item = &str> {
+        self.locks.keys().map(String::as_str)
     }
 
     /// # Errors
@@ -158,13 +177,48 @@ impl Participants {
         record: &Participation,
         values: &AgreedValues,
         position: u64,
+        at_ms: u64,
     ) -> Result<(), ParticipationError> {
+        let since_ms = self.has_floor().then_some(at_ms);
         match record {
             Participation::Sharded { prefix, by } => self.shard(prefix, *by, values, position),
             Participation::Freed { prefix, .. } => self.free(prefix),
-            Participation::Joined(joined) => self.join(joined, position),
-            Participation::Left(left) => self.leave(left, position),
+            Participation::Joined(joined) => self.join(joined, position, since_ms),
+            Participation::Left(left) => self.leave(left, position, since_ms),
             Participation::Signed(signed) => self.open(signed, position),
+            Participation::Floor(floor) => self.raise_numbers(*floor, position),
+            Participation::Dismissed { participant, .. } => self.dismiss(*participant),
+        }
+    }
+
+    /// The waiters of a restored ledger have numbers that may lie below those of holders that it lacks.
+    fn raise_numbers(&mut self, floor: u64, position: u64) -> Result<(), ParticipationError> {
+        let next = self.next_number(position);
+        if !(next..=FLOOR_MAX).contains(&floor) {
+            return Err(ParticipationError::Floor { floor, next });
+        }
+        let next = self.next_number.insert(floor);
+        for key in self.locks.values().flat_map(|queue| queue.iter().skip(1)) {
+            if let Some(waiter) = self.by_key.get_mut(key) {
+                waiter.number = *next;
+                *next += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn dismiss(&mut self, key: NodeId) -> Result<(), ParticipationError> {
+        if self.holder_of(&self.get(key)?.application.subject) != Some(key) {
+            return Err(ParticipationError::NoHolder(key));
+        }
+        self.by_key.entry(key).and_modify(|holder| holder.is_dismissed = true);
+        Ok(())
+    }
+
+    fn holder_of(&self, subject: &Subject) -> Option<NodeId> {
+        match subject {
+            Subject::Lock(lock) => self.queue(lock).next(),
+            Subject::Prefix(_) => None,
         }
     }
 
@@ -176,7 +230,7 @@ impl Participants {
         position: u64,
     ) -> Result<(), ParticipationError> {
         self.check_new_prefix(prefix)?;
-        let mut sharded = ShardedPrefix::new(by, position);
+        let mut sharded = ShardedPrefix::new(by, position, self.next_number(position));
         for hash in values.under(prefix).filter_map(|value| key_hash(prefix, &value.key)) {
             sharded.add_key(hash);
         }
@@ -193,28 +247,46 @@ impl Participants {
         Ok(())
     }
 
-    fn join(&mut self, joined: &Joined, position: u64) -> Result<(), ParticipationError> {
+    fn join(
+        &mut self,
+        joined: &Joined,
+        position: u64,
+        since_ms: Option<u64>,
+    ) -> Result<(), ParticipationError> {
         let Joined { participant: key, client, application, shards } = joined;
         check_application(application)?;
         if self.by_key.contains_key(key) {
             return Err(ParticipationError::JoinedAgain(*key));
         }
+        let number = match application.subject {
+            Subject::Lock(_) => self.next_number(position),
+            Subject::Prefix(_) => position,
+        };
         self.apply_movement(&application.subject, Movement::Arrival(*key), shards, position)?;
-        self.by_key.insert(*key, Participant::new(application.clone(), *client, position));
+        let mut participant = Participant::new(application.clone(), *client, number, since_ms);
+        // An owner may name its number in place of its first epoch, and so write before it has read its shard.
+        if let Some(own) = shards.iter().find(|shard| shard.owner == *key) {
+            participant.set_shard(&Shard { epoch: number, ..*own });
+        }
+        self.by_key.insert(*key, participant);
         self.update_tenures(shards);
         Ok(())
     }
 
-    fn leave(&mut self, left: &Left, position: u64) -> Result<(), ParticipationError> {
+    fn leave(&mut self, left: &Left, position: u64, since_ms: Option<u64>) -> Result<(), ParticipationError> {
         let Left { participant: key, shards, .. } = left;
         let subject = self.get(*key)?.application.subject.clone();
+        let was_holder = self.holder_of(&subject) == Some(*key);
         self.apply_movement(&subject, Movement::Departure(*key), shards, position)?;
         self.by_key.remove(key);
+        if was_holder && let Some(heir) = self.holder_of(&subject) {
+            self.by_key.entry(heir).and_modify(|heir| heir.since_ms = since_ms);
+        }
         self.update_tenures(shards);
         Ok(())
     }
 
-    /// Changes the shards of a prefix, or the queue of a lock.
+    /// Changes the shards of a prefix, or the queue of a lock. That uses one fencing number.
     fn apply_movement(
         &mut self,
         subject: &Subject,
@@ -222,12 +294,13 @@ impl Participants {
         shards: &[Shard],
         position: u64,
     ) -> Result<(), ParticipationError> {
+        let number = self.next_number(position);
         match subject {
             Subject::Prefix(prefix) => match self.prefixes.get_mut(prefix) {
-                Some(sharded) => sharded.reassign(movement, shards, position),
-                None => Err(ParticipationError::NotSharded(prefix.clone())),
+                Some(sharded) => sharded.reassign(movement, shards, position, number)?,
+                None => return Err(ParticipationError::NotSharded(prefix.clone())),
             },
-            Subject::Lock(_) if !shards.is_empty() => Err(ParticipationError::Shards),
+            Subject::Lock(_) if !shards.is_empty() => return Err(ParticipationError::Shards),
             Subject::Lock(lock) => {
                 let queue = self.locks.entry(lock.clone()).or_default();
                 match movement {
@@ -237,9 +310,12 @@ impl Participants {
                 if queue.is_empty() {
                     self.locks.remove(lock);
                 }
-                Ok(())
             }
         }
+        if let Some(next) = &mut self.next_number {
+            *next += 1;
+        }
+        Ok(())
     }
 
     fn update_tenures(&mut self, shards: &[Shard]) {

@@ -18,12 +18,19 @@ pub struct Participant {
     pub application: Application,
     /// The client through which it has joined.
     pub client: NodeId,
-    /// The position of the entry in which it has joined.
+    /// For a lock, its fencing number. For a prefix, the position of the entry in which it has joined.
     pub number: u64,
     pub last_batch: Option<LastBatch>,
     /// The oldest first. A merge begins an epoch, but does not end the earlier one for the keys that the owner
     /// keeps. So its writes that are under way are not refused because a neighbour has left.
     tenures: VecDeque<Tenure>,
+    /// When it got its lock, or else when it joined. An earlier release's snapshot lacks this date, so a replay notes it
+    /// only after the first floor, and both give the same state.
+    #[serde(default)]
+    pub since_ms: Option<u64>,
+    /// Whether the cluster's owner has ended it.
+    #[serde(default)]
+    pub is_dismissed: bool,
 }
 
 /// The hashes that a participant has owned without a break since an epoch began.
@@ -34,8 +41,16 @@ struct Tenure {
 }
 
 impl Participant {
-    pub(super) fn new(application: Application, client: NodeId, number: u64) -> Self {
-        Self { application, client, number, last_batch: None, tenures: VecDeque::new() }
+    pub(super) fn new(application: Application, client: NodeId, number: u64, since_ms: Option<u64>) -> Self {
+        Self {
+            application,
+            client,
+            number,
+            last_batch: None,
+            tenures: VecDeque::new(),
+            since_ms,
+            is_dismissed: false,
+        }
     }
 
     /// Returns whether it has owned this hash ever since one of its epochs began.

@@ -22,7 +22,7 @@ pub(super) enum Movement {
 pub struct ShardedPrefix {
     /// The client that has sharded it.
     pub by: NodeId,
-    /// The position of the entry that has sharded it, or that has last changed its shards.
+    /// The fencing number of the entry that has sharded it, or that has last changed its shards.
     pub changed_at: u64,
     /// The size of the ledger after the last entry about this prefix.
     pub ledger_size: u64,
@@ -33,14 +33,8 @@ pub struct ShardedPrefix {
 }
 
 impl ShardedPrefix {
-    pub(super) fn new(by: NodeId, position: u64) -> Self {
-        Self {
-            by,
-            changed_at: position,
-            ledger_size: position + 1,
-            shards: Vec::new(),
-            keys: BTreeMap::new(),
-        }
+    pub(super) fn new(by: NodeId, position: u64, number: u64) -> Self {
+        Self { by, changed_at: number, ledger_size: position + 1, shards: Vec::new(), keys: BTreeMap::new() }
     }
 
     pub fn shards(&self) -> &[Shard] {
@@ -63,12 +57,14 @@ impl ShardedPrefix {
         }
     }
 
-    /// Replaces the shards of the owners in `changed`, as the entry at `position` says. An error changes nothing.
+    /// Replaces the shards of the owners in `changed`, as the entry with this position and fencing number says. An
+    /// error changes nothing.
     pub(super) fn reassign(
         &mut self,
         movement: Movement,
         changed: &[Shard],
         position: u64,
+        number: u64,
     ) -> Result<(), ParticipationError> {
         let mut by_owner: BTreeMap<NodeId, Shard> =
             self.shards.iter().map(|shard| (shard.owner, *shard)).collect();
@@ -87,7 +83,7 @@ impl ShardedPrefix {
             let earlier = by_owner.insert(shard.owner, *shard);
             let gains_nothing =
                 |earlier: &Shard| earlier.range.intersection(shard.range) == Some(shard.range);
-            let due = earlier.filter(gains_nothing).map_or(position, |earlier| earlier.epoch);
+            let due = earlier.filter(gains_nothing).map_or(number, |earlier| earlier.epoch);
             if shard.epoch != due {
                 return Err(ParticipationError::Epoch { owner: shard.owner, epoch: shard.epoch, due });
             }
@@ -104,7 +100,7 @@ impl ShardedPrefix {
             return Err(ParticipationError::Shards);
         }
         self.shards = shards;
-        self.changed_at = position;
+        self.changed_at = number;
         self.ledger_size = position + 1;
         Ok(())
     }
