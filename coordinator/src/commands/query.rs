@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use cli::byte_size::ByteSize;
 use record::state::RECENT_JOBS_MAX;
-use wire::{disk::DiskFigures, health::Health, status::ResultsUsage};
+use wire::{disk::DiskFigures, expiry::{ExpiredEntries, ExpiryStatus}, health::Health, status::ResultsUsage};
 
 use super::{members, session};
 use crate::{
@@ -38,6 +38,7 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
         }
     }
     print_room(&health);
+    print_expiry(&health.expiry);
     usage.iter().for_each(print_disk_usage);
     if !members.is_empty() {
         members::print(&members);
@@ -66,6 +67,15 @@ fn room_text(disk: &DiskFigures) -> String {
         ByteSize(disk.ledger_bytes),
         ByteSize(disk.room_bytes())
     )
+}
+
+fn print_expiry(expiry: &ExpiryStatus) {
+    if let Some(limit_bytes) = expiry.limit_bytes {
+        println!("the ledger keeps up to {}", ByteSize(limit_bytes));
+    }
+    if let Some(ExpiredEntries { base, until_ms, .. }) = expiry.expired {
+        println!("the ledger is complete since {} (position {base}); earlier entries have expired", ledger::time(until_ms));
+    }
 }
 
 fn print_disk_usage(usage: &ResultsUsage) {

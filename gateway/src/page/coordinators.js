@@ -36,7 +36,14 @@ function diskFact({ address, ledger_bytes, reusable_bytes, room_bytes }) {
   return [address ? `disk at ${address}` : "disk", text];
 }
 
-const diskFacts = (disks) => definitions(Object.fromEntries(disks.map(diskFact)));
+function diskFacts(disks) {
+  const { limit_bytes, expired } = disks.find((disk) => disk.expiry)?.expiry ?? {};
+  return definitions({
+    ...Object.fromEntries(disks.map(diskFact)),
+    "the ledger keeps up to": limit_bytes && byteSize(limit_bytes),
+    "entries have expired up to": expired && moment(expired.until_ms),
+  });
+}
 
 // Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
 export function openCoordinators(closed) {

@@ -43,7 +43,7 @@ use std::{sync::Arc, time::Duration};
 
 use driver::{Driver, DriverStep, Order};
 use job::comparison::Finding;
-use ledger::LedgerError;
+use ledger::{LedgerError, unix_now_ms};
 use record::{
     ledger::{Enrolment, NoteTopic, Record},
     setting::ClusterSetting,
@@ -134,6 +134,7 @@ impl Core {
             tokio::select! {
                 () = stop.cancelled() => break,
                 Ok(()) = progress.changed() => {
+                    self.read_date();
                     let progress = progress.borrow_and_update().clone();
                     self.on_committed(&progress)?;
                 }
@@ -141,6 +142,7 @@ impl Core {
                     if !is_open {
                         break;
                     }
+                    self.read_date();
                     self.sync_unit_recording();
                     self.sweep_timeline();
                     for event in batch.drain(..) {
@@ -151,6 +153,7 @@ impl Core {
                 Ok(()) = measurements.changed() => self.on_room_measured(),
                 () = &mut timer => {
                     timer.as_mut().reset(tokio::time::Instant::now() + IDLE_TIMEOUT);
+                    self.read_date();
                     self.sync_unit_recording();
                     self.driver.handle_timeout(self.clock.now_ms());
                     self.run_steps();
@@ -165,6 +168,11 @@ impl Core {
         self.driver.make_urgent();
         self.flush_entries();
         Ok(())
+    }
+
+    /// Dates the entries of this round by the machine's clock.
+    fn read_date(&mut self) {
+        self.driver.decider().set_clock(unix_now_ms());
     }
 
     /// Returns the ledger's state, including uncommitted entries.

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use cli::byte_size::ByteSize;
 use tokio::sync::watch;
-use wire::disk::{DISK_REMEDY, DiskFigures};
+use wire::{disk::{DISK_REMEDY, DiskFigures}, expiry::LIMIT_REMEDY};
 
 /// After this many measurements, admitted bytes show in the figures of every member.
 const UNSEEN_MEASUREMENTS: usize = 4;
@@ -20,6 +20,8 @@ pub enum NoRoom {
          machine, {DISK_REMEDY}"
     )]
     DiskFull { address: String, free: ByteSize, needed: ByteSize },
+    #[error("the jobs and values that cannot expire exceed the ledger's limit of {0}; {LIMIT_REMEDY}")]
+    LimitExceeded(ByteSize),
     /// Other work goes on.
     #[error(
         "the disk of the coordinator at {address} has room for {room} of files, and the job needs {needed} more; on \
@@ -38,6 +40,7 @@ pub struct RoomGate {
 #[derive(Debug, Default)]
 struct GateState {
     closed_by: Option<NoRoom>,
+    exceeded_limit: Option<ByteSize>,
     /// The disks that must store all work, each with its coordinator's address.
     disks: Vec<(String, DiskFigures)>,
     entries: UnseenBytes,
@@ -126,9 +129,14 @@ impl RoomGate {
         state.disks = disks;
         state.entries.age();
         state.files.age();
-        state.closed_by = state.full_disk();
+        state.closed_by = state.full_disk().or(state.exceeded_limit.map(NoRoom::LimitExceeded));
         drop(state);
         self.measured.send_replace(());
+    }
+
+    /// Notes whether the ledger exceeds its limit, for the next [`RoomGate::update`].
+    pub(crate) fn set_exceeded_limit(&self, limit_bytes: Option<u64>) {
+        self.state().exceeded_limit = limit_bytes.map(ByteSize);
     }
 
     pub(crate) fn measurements(&self) -> watch::Receiver<()> {

@@ -67,16 +67,19 @@ pub const LIMIT_REMEDY: &str = "raise the limit with `coordinator propose cluste
                                 values, or `abandon` a long job, fetch its `result` and `forget` it";
 
 impl ExpiryStatus {
+    /// Returns the limit if the entries that cannot expire exceed it.
+    #[must_use]
+    pub fn exceeded_bytes(&self) -> Option<u64> {
+        self.limit_bytes.filter(|_| self.pressure == LimitPressure::Over)
+    }
+
     /// Returns a title and the details.
     pub(crate) fn warning(&self) -> Option<(String, String)> {
         if let Some(failure) = &self.failure {
             return Some(("entries cannot expire".to_owned(), failure.clone()));
         }
-        let (title, finding) = match self.pressure {
-            LimitPressure::None => return None,
-            LimitPressure::Near => ("ledger near its limit", "take most of it"),
-            LimitPressure::Over => ("ledger at its limit", "exceed it"),
-        };
-        Some((title.to_owned(), format!("the jobs and values that cannot expire {finding}; {LIMIT_REMEDY}")))
+        // Beyond the limit, the refusal of new work is the warning.
+        let details = || format!("the jobs and values that cannot expire take most of it; {LIMIT_REMEDY}");
+        (self.pressure == LimitPressure::Near).then(|| ("ledger near its limit".to_owned(), details()))
     }
 }
