@@ -139,7 +139,7 @@ pub(crate) fn for_each_crash(
 
 fn crash(run: &RecordedRun, points: usize, seed: usize) -> usize {
     for_each_crash(&run.start, &run.operations, points, seed, |files, acknowledged, number| {
-        check(run, files, acknowledged, number)
+        check(run, files, acknowledged, number);
     })
 }
 

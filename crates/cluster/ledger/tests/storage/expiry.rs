@@ -166,7 +166,7 @@ fn assert_whole(reader: &LedgerReader, entries: &[Entry]) {
         state.apply(entry);
         match &entry.record {
             Record::Submitted(submitted) if !submitted.is_question => {
-                drop(jobs.insert(submitted.job, Vec::new()))
+                drop(jobs.insert(submitted.job, Vec::new()));
             }
             Record::Forgotten { job, .. } => drop(jobs.remove(job)),
             _ => {}
@@ -404,7 +404,7 @@ fn the_base_replaces_a_lost_snapshot_and_damage_is_never_told_as_expiry() {
     };
 
     let copy = changed(&|tables| {
-        assert!(tables.delete_table(TableDefinition::<(), ()>::new("state")).expect("writable"))
+        assert!(tables.delete_table(TableDefinition::<(), ()>::new("state")).expect("writable"));
     });
     let rebuilt = open(copy.path()).expect("the base is enough");
     assert_whole(rebuilt.reader(), &aging.entries);
@@ -429,7 +429,7 @@ fn the_base_replaces_a_lost_snapshot_and_damage_is_never_told_as_expiry() {
     assert!(faults_in(&flipped(KEPT, 1)).contains("block 1 do not match"));
 
     let copy = changed(&|tables| {
-        tables.open_table(KEPT).expect("writable").retain(|(block, _), _| block != 1).expect("writable")
+        tables.open_table(KEPT).expect("writable").retain(|(block, _), _| block != 1).expect("writable");
     });
     let found = faults_in(&copy);
     assert!(found.contains("should hold the current value") && found.contains("is still needed"), "{found}");
@@ -494,7 +494,7 @@ fn a_copy_that_has_fallen_behind_the_base_is_replaced_at_once_unless_it_has_gone
     let mut ledger = disk::open(&behind).expect("a ledger");
     let checked = CheckedCopy::open(copy.path(), ledger.reader()).expect("a good copy");
     let check = |crashed: Ledger| {
-        assert_whole(crashed.reader(), if base(crashed.reader()) == 0 { &early } else { &source.entries })
+        assert_whole(crashed.reader(), if base(crashed.reader()) == 0 { &early } else { &source.entries });
     };
     crash_during(&behind, || ledger.replace(&checked).expect("writable"), check);
     let mut replaced = AgingLedger { ledger, ..source };
