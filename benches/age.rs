@@ -2,7 +2,11 @@
 //!
 //! Two clusters run 2,000 jobs and 200,000 jobs of one check each. The benchmark then alternates between their
 //! ledgers, and times a snapshot, a start, and the requests of `coordinator status` on a follower.
-//! Options: `--rounds N` (default 5), `--items N` (the jobs of the old cluster, default 200000).
+//! Options: `--rounds N` (default 5), `--items N` (the jobs of the old cluster, default 200000), and
+//! `--only jobs` or `--only locks` for one measurement.
+
+#[path = "age/locks.rs"]
+mod locks;
 
 use std::{
     error::Error,
@@ -15,7 +19,7 @@ use client::{Client, Target};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use ledger::{Durability, Ledger, LedgerBatch};
 use quorate_benches::{
-    arguments::measure_with,
+    arguments::measure_rows_with,
     cluster::BenchCluster,
     executable::{BackgroundProcess, build, command},
     timing::{Rounds, median},
@@ -33,11 +37,20 @@ const SNAPSHOT_ENTRIES: usize = 512;
 const STATUS_REQUESTS: usize = 21;
 
 fn main() -> ExitCode {
-    measure_with("age", 200_000, measure)
+    measure_rows_with("age", 200_000, |rounds, old_jobs, only| {
+        let is_chosen = |name: &str| only.is_empty() || only.iter().any(|chosen| chosen == name);
+        build()?;
+        if is_chosen("jobs") {
+            measure(rounds, old_jobs)?;
+        }
+        if is_chosen("locks") {
+            locks::measure()?;
+        }
+        Ok(())
+    })
 }
 
 fn measure(rounds: usize, old_jobs: u32) -> Result<(), Box<dyn Error>> {
-    build()?;
     let runtime = Runtime::new()?;
     let dirs = [tempfile::tempdir()?, tempfile::tempdir()?];
     for (dir, jobs) in dirs.iter().zip([YOUNG_JOBS, old_jobs]) {

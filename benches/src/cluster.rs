@@ -84,6 +84,24 @@ impl BenchCluster {
         Err("the coordinator that joined does not vote".into())
     }
 
+    /// Stops the coordinator with this index, and starts it again at its address. None may have been killed.
+    ///
+    /// # Errors
+    /// Fails if the coordinator does not start.
+    pub fn restart_coordinator(&mut self, index: usize) -> Result<(), Box<dyn Error>> {
+        let address = self.address.split(',').nth(index).ok_or("there is no such coordinator")?;
+        let state_dir = if index == 0 {
+            self.state_dir.clone()
+        } else {
+            self.dir.join(format!("coordinator-{}", index + 1))
+        };
+        self.coordinators[index].terminate()?;
+        let mut serve = command_at(&self.executable);
+        serve.args(["serve", "--listen", address, "--state-dir"]).arg(state_dir);
+        self.coordinators[index] = BackgroundProcess::start(&mut serve, "listening on ")?.0;
+        Ok(())
+    }
+
     /// Kills the first coordinator, which is the leader unless one was killed before.
     pub fn kill_coordinator(&mut self) {
         self.coordinators.remove(0);

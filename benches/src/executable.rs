@@ -12,9 +12,13 @@ use std::{
     thread,
 };
 
-use nix::sys::{
-    resource::{UsageWho, getrusage},
-    time::{TimeVal, TimeValLike},
+use nix::{
+    sys::{
+        resource::{UsageWho, getrusage},
+        signal::{Signal, kill},
+        time::{TimeVal, TimeValLike},
+    },
+    unistd::Pid,
 };
 
 /// The maximum number of buffered output lines. Beyond it, the child blocks when it writes.
@@ -175,6 +179,20 @@ impl BackgroundProcess {
     #[must_use]
     pub fn id(&self) -> u32 {
         self.0.id()
+    }
+
+    pub fn is_running(&mut self) -> bool {
+        matches!(self.0.try_wait(), Ok(None))
+    }
+
+    /// Sends SIGTERM, as a service manager does, and waits for the exit.
+    ///
+    /// # Errors
+    /// Fails if the process cannot be signalled.
+    pub fn terminate(&mut self) -> Result<(), Box<dyn Error>> {
+        kill(Pid::from_raw(self.id().try_into()?), Signal::SIGTERM)?;
+        self.0.wait()?;
+        Ok(())
     }
 }
 

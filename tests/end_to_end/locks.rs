@@ -1,4 +1,5 @@
 //! Tests `coordinator lock`: the order of waiters, the command's streams, signals and exit code, and its end.
+//! Also tests the numbers of locks, and `coordinator locks`.
 #![cfg(target_os = "linux")]
 
 use std::{
@@ -8,9 +9,24 @@ use std::{
 
 use quorate_tests::{
     cluster::Cluster,
+    group::CoordinatorGroup,
     process::{Process, command, printed, run, succeeds, until},
 };
 use serde_json::Value;
+use wire::{
+    digest::Digest,
+    merkle::TreeRoot,
+    message::{EntrySelection, Request},
+};
+
+use crate::{units::request_as_operator, values::gateway_of};
+
+/// After a signal, saves its work until the file `go` exists. A second signal would kill it.
+const SAVES: &str = r#"
+    save() { trap - INT TERM HUP; echo saving; until test -e go; do sleep 0.05; done; echo saved; exit; }
+    trap save INT TERM HUP
+    sh -c 'echo "held $QUORATE_LOCK_NUMBER"; exec sleep 600' & wait
+"#;
 
 /// Prints the id of a grandchild that has left its session and ignores SIGTERM, and waits.
 const STUBBORN: &str = "(setsid sh -c 'trap \"\" TERM; echo child $$; exec sleep 600' &); sleep 600";
@@ -44,6 +60,15 @@ fn start_in_new_session(script: &str, lock: &Command) -> Process {
         };
     }
     Process::start(caller.stdin(Stdio::null()))
+}
+
+fn places(cluster: &Cluster) -> Vec<Value> {
+    serde_json::from_str(&succeeds(&cluster.run_client(&["locks", "--json"]))).expect("a list")
+}
+
+fn number_of(mut lock: Command) -> u64 {
+    let output = run(lock.args(["--", "printenv", "QUORATE_LOCK_NUMBER"]));
+    succeeds(&output).parse().expect("a number")
 }
 
 fn id_after(process: &mut Process, word: &str) -> String {
@@ -256,4 +281,195 @@ fn a_holder_keeps_its_lock_across_a_crash_of_the_coordinator() {
     assert!(printed(&refused).contains("ada holds it, and 1 other is ahead"), "{refused:?}");
     fs::write(cluster.folder().join("done"), "").expect("writable");
     assert_eq!([holder.wait().0, waiter.wait().0], [Some(0); 2]);
+}
+
+#[test]
+fn the_lock_is_held_until_the_program_below_a_script_has_stopped_and_is_then_free() {
+    let cluster = Cluster::start();
+    let go = cluster.folder().join("go");
+    fs::write(cluster.folder().join("program"), SAVES).expect("writable");
+    for signal in ["TERM", "HUP", "INT"] {
+        let mut holder = Process::start(&mut lock(&cluster, &[], "sh program; exit"));
+        holder.wait_for("held");
+        holder.signal(signal);
+        holder.wait_for("saving");
+        if signal == "TERM" {
+            // This comes later than the SIGKILL of a lost lock would.
+            holder.wait_until_printed("the lock is held until process");
+        }
+        assert_eq!(places(&cluster).len(), 1, "{signal}");
+        fs::write(&go, "").expect("writable");
+        assert!(holder.wait().1.contains("saved"), "{signal}");
+        assert!(places(&cluster).is_empty(), "{signal}");
+        fs::remove_file(&go).expect("it exists");
+    }
+}
+
+#[test]
+fn a_command_may_go_on_after_a_signal_and_a_later_sigterm_reaches_all_its_processes() {
+    let cluster = Cluster::start();
+    let script = "trap 'echo noted' USR1 HUP TERM; sleep 600 & echo held; until wait; do :; done";
+    let mut holder = Process::start(&mut lock(&cluster, &["--ttl", "1h"], script));
+    holder.wait_for("held");
+    for signal in ["USR1", "HUP", "TERM"] {
+        holder.signal(signal);
+        holder.wait_for("noted");
+        assert_eq!(places(&cluster).len(), 1, "{signal}");
+    }
+    let insist = || {
+        holder.terminate();
+        places(&cluster)
+    };
+    until(insist, Vec::is_empty);
+}
+
+#[test]
+fn a_waiter_that_ignores_hang_ups_waits_on() {
+    let cluster = Cluster::start();
+    let mut holder = Process::start(&mut lock(&cluster, &["--ttl", "1h"], "echo held; exec sleep 600"));
+    holder.wait_for("held");
+    let mut waiter = start_in_new_session("trap '' HUP; exec \"$@\"", &lock(&cluster, &[], "exit 42"));
+    waiter.wait_for("waiting for the lock");
+    waiter.signal("HUP");
+    holder.terminate();
+    assert_eq!(waiter.wait().0, Some(42));
+}
+
+#[test]
+fn an_ended_holder_keeps_its_lock_until_it_has_stopped_also_under_a_new_leader() {
+    let mut cluster = Cluster::start();
+    let mut holder = Process::start(&mut lock(&cluster, &["--name", "ada", "--ttl", "1h"], SAVES));
+    let number = id_after(&mut holder, "held");
+    let mut waiter = Process::start(&mut lock(&cluster, &["--name", "bea", "--ttl", "1h"], "test -e go"));
+    waiter.wait_for("ada holds it");
+
+    let mut client = command("coordinator");
+    client.args(["locks", "door", "--end", "--coordinator", &cluster.token("cai", &["--client"])]);
+    assert_eq!(run(client.env("XDG_STATE_HOME", cluster.folder().join("cai"))).status.code(), Some(5));
+    assert_eq!(cluster.run_client(&["locks", "door", "--end", "--number", "1"]).status.code(), Some(5));
+    assert_eq!(cluster.run_client(&["locks", "gate", "--end"]).status.code(), Some(5));
+    assert_eq!(places(&cluster)[0]["state"], "holds");
+
+    holder.suspend();
+    succeeds(&cluster.run_client(&["locks", "door", "--end", "--number", &number]));
+    cluster.crash_coordinator();
+    holder.resume();
+    holder.wait_for("saving");
+    let listed = places(&cluster);
+    let states: Vec<_> = listed.iter().map(|place| [&place["name"], &place["state"]]).collect();
+    assert_eq!(states, [["ada", "stopping"], ["bea", "waits"]]);
+    fs::write(cluster.folder().join("go"), "").expect("writable");
+    let (code, output) = holder.wait();
+    assert!(code == Some(4) && output.contains("owner has ended this holder"), "{output}");
+    assert_eq!(waiter.wait().0, Some(0));
+}
+
+#[test]
+fn the_lock_of_a_frozen_holder_passes_on_after_its_time_or_by_force() {
+    let cluster = Cluster::start();
+    for (ttl, flags) in [("6s", &[][..]), ("1h", &["--risk-two-holders"])] {
+        let mut holder =
+            Process::start(&mut lock(&cluster, &["--ttl", ttl], "echo child $$; exec sleep 600"));
+        let child = id_after(&mut holder, "child");
+        holder.suspend();
+        succeeds(&cluster.run_client(&[&["locks", "door", "--end"], flags].concat()));
+        succeeds(&run(&mut lock(&cluster, &[], "true")));
+        assert_eq!(is_running(&child), !flags.is_empty());
+        holder.resume();
+        assert_eq!(holder.wait().0, Some(4));
+    }
+}
+
+#[test]
+fn numbers_rise_after_a_restore_also_for_a_waiter_in_the_backup() {
+    let mut cluster = Cluster::start();
+    let force =
+        |cluster: &Cluster| succeeds(&cluster.run_client(&["locks", "door", "--end", "--risk-two-holders"]));
+    let _frozen = ["held", "waiting"].map(|word| {
+        let mut process = Process::start(&mut lock(&cluster, &["--ttl", "1h"], "echo held; exec sleep 600"));
+        process.wait_for(word);
+        process.suspend();
+        process
+    });
+    succeeds(&cluster.run_client(&["backup", "monday"]));
+    force(&cluster);
+    force(&cluster);
+    let lost = number_of(cluster.client(&["lock", "door"]));
+
+    cluster.replace_coordinator("monday");
+    force(&cluster);
+    let of_waiter = places(&cluster)[0]["number"].as_u64().expect("a number");
+    force(&cluster);
+    let numbers = [lost, of_waiter, number_of(cluster.client(&["lock", "door"])), 1 << 53];
+    assert!(numbers.is_sorted_by(|a, b| a < b), "{numbers:?}");
+}
+
+#[test]
+fn numbers_rise_after_the_recovery_of_a_member_that_has_seen_no_lock() {
+    let mut group = crate::recovery::settled_group(3);
+    group.kill(2);
+    let lost = (0..5).map(|_| number_of(group.client(&["lock", "door"]))).max();
+    group.stop();
+    succeeds(&group.run_on_member(2, &["recover", "--yes"]));
+    group.serve(2, &[]);
+    assert!(Some(number_of(group.client(&["lock", "door"]))) > lost);
+}
+
+#[test]
+fn an_earlier_standby_prevents_floors_and_dismissals_and_an_earlier_client_is_sent_none() {
+    let mut cluster = Cluster::start();
+    let copy = TreeRoot { size: 0, root: Digest([0; 32]) };
+    let follow = Request::FollowLedger {
+        copy,
+        awaited_bytes: 0,
+        reads_units: true,
+        reads_participants: true,
+        entry_level: 0,
+    };
+    request_as_operator(&cluster, follow);
+    let lists_floor = |cluster: &Cluster, entry_level| {
+        let selection = EntrySelection {
+            job: None,
+            from: 0,
+            last: None,
+            reads_units: true,
+            reads_participants: true,
+            entry_level,
+        };
+        let page = request_as_operator(cluster, Request::List(selection)).expect("a list");
+        String::from_utf8_lossy(&page).contains("Floor")
+    };
+    let mut holder = Process::start(&mut lock(&cluster, &["--ttl", "1h"], "echo held; exec sleep 600"));
+    holder.wait_for("held");
+    assert!(printed(&cluster.run_client(&["locks", "door", "--end"])).contains("too old"));
+    assert!(!lists_floor(&cluster, 1));
+    cluster.crash_coordinator();
+    number_of(cluster.client(&["lock", "gate"]));
+    assert!(lists_floor(&cluster, 1) && !lists_floor(&cluster, 0));
+}
+
+#[test]
+fn a_holder_outlasts_a_change_of_the_key_and_a_rolling_restart_and_a_metric_counts_it() {
+    let mut group = CoordinatorGroup::start(3);
+    let mut lock = group.client(&["lock", "door", "--ttl", "1h"]);
+    let mut holder = Process::start(lock.args(["--", "sh", "-c", "echo held; exec sleep 600"]));
+    holder.wait_for("held");
+    succeeds(&group.run_client(&["rotate-key"]));
+    for number in 0..3 {
+        group.process(number).wait_until_printed("has taken the cluster's new key");
+        group.process(number).terminate();
+        group.wait_for_exit(number);
+        group.serve(number, &[]);
+        group.wait_for("all are back", |members| {
+            members.iter().filter(|member| member["reached"] == true).count() == 3
+        });
+    }
+    let gateway = gateway_of(&group);
+    until(
+        || gateway.with_key("GET /metrics", &[], "").body,
+        |metrics| metrics.contains("\nquorate_locks_held 1\n"),
+    );
+    // Only a holder whose heartbeats still arrive learns of this.
+    succeeds(&group.run_client(&["locks", "door", "--end"]));
+    holder.wait_for("owner has ended this holder");
 }

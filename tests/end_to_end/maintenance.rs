@@ -85,6 +85,35 @@ fn a_wrong_clock_is_named_in_the_log_and_in_status() {
 }
 
 #[test]
+fn dates_follow_a_clock_that_is_set_and_no_lease_does() {
+    const DAY_S: i64 = 24 * 3600;
+    let group = CoordinatorGroup::start_with_clocks(&[-3 * DAY_S]);
+    let mut lock = group.client(&["lock", "door", "--ttl", "1h"]);
+    let mut holder = Process::start(lock.args(["--", "sh", "-c", "echo held; exec sleep 600"]));
+    holder.wait_for("held");
+    let date_ms_at = |ahead_s: i64| {
+        group.set_clock(0, ahead_s);
+        let agreed = succeeds(&group.run_client(&["propose", "a", "1", "--json"]));
+        serde_json::from_str::<Value>(&agreed).expect("JSON")["at_ms"].as_i64().expect("a date")
+    };
+    let now_ms =
+        || i64::try_from(std::time::UNIX_EPOCH.elapsed().expect("after 1970").as_millis()).expect("small");
+    for ahead_s in [0, 2 * DAY_S, 0] {
+        let before_ms = now_ms();
+        let date_ms = date_ms_at(ahead_s);
+        assert!((before_ms..=now_ms()).contains(&(date_ms - 1000 * ahead_s)), "{ahead_s} s ahead");
+        assert_eq!(date_ms_at(ahead_s - 3600), date_ms, "the date stands still after a short step back");
+    }
+    assert!(succeeds(&group.run_client(&["locks"])).contains("holds"));
+
+    let date_ms = date_ms_at(0);
+    let mut lock = group.client(&["lock", "other"]);
+    let number = succeeds(&run(lock.args(["--", "printenv", "QUORATE_LOCK_NUMBER"])));
+    assert!(number.parse::<i64>().expect("a number") >= 1000 * date_ms, "the corrected clock gives a floor");
+    succeeds(&group.run_client(&["ledger", "verify"]));
+}
+
+#[test]
 fn a_running_coordinator_lists_the_same_entries_as_a_stopped_one_without_a_copy() {
     let mut group = CoordinatorGroup::start(1);
     let workers = group.workers(&["ada", "bea", "cid"]);

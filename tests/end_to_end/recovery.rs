@@ -44,7 +44,7 @@ fn recover_all(state_dirs: &[&Path]) {
 }
 
 /// Returns a group whose members have all stored their admission.
-fn settled_group(count: usize) -> CoordinatorGroup {
+pub(crate) fn settled_group(count: usize) -> CoordinatorGroup {
     let mut group = CoordinatorGroup::start(count);
     for number in 1..count {
         group.process(number).wait_until_printed("shares the ledger now");

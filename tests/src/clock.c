@@ -1,4 +1,5 @@
-/* A clock that is wrong by as many seconds as CLOCK_AHEAD_S says, for a process that is started with this in LD_PRELOAD. */
+/* A clock that is wrong by as many seconds as the target of the link CLOCK_AHEAD_LINK says, for a process that is started
+ * with this in LD_PRELOAD. */
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -8,9 +9,10 @@
 int clock_gettime(clockid_t clock, struct timespec *now)
 {
     int status = (int)syscall(SYS_clock_gettime, clock, now);
-    const char *ahead = getenv("CLOCK_AHEAD_S");
+    const char *link = getenv("CLOCK_AHEAD_LINK");
+    char ahead[24] = {0};
 
-    if (status == 0 && clock == CLOCK_REALTIME && ahead)
+    if (status == 0 && clock == CLOCK_REALTIME && link && readlink(link, ahead, sizeof ahead - 1) > 0)
         now->tv_sec += atol(ahead);
     return status;
 }

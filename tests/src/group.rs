@@ -29,8 +29,6 @@ pub struct CoordinatorGroup {
     /// Whether all traffic to the members goes through a `SlowWire`.
     is_slow: bool,
     partition: Arc<Partition>,
-    /// Each member's clock offset in seconds. Empty if all clocks are correct.
-    clocks_ahead_s: Vec<i64>,
 }
 
 struct GroupProcess {
@@ -79,6 +77,20 @@ impl CoordinatorGroup {
         Self::start_with(ahead_s.len(), false, ahead_s)
     }
 
+    /// Sets the clock of a coordinator of [`CoordinatorGroup::start_with_clocks`], also while it runs.
+    ///
+    /// # Panics
+    /// If the folder is not writable.
+    pub fn set_clock(&self, number: usize, ahead_s: i64) {
+        let next = self.folder.path().join("next-clock");
+        std::os::unix::fs::symlink(ahead_s.to_string(), &next).expect("writable");
+        std::fs::rename(next, self.clock_link(number)).expect("writable");
+    }
+
+    fn clock_link(&self, number: usize) -> PathBuf {
+        self.folder.path().join(format!("clock-{number}"))
+    }
+
     fn start_with(count: usize, is_slow: bool, clocks_ahead_s: &[i64]) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         if !clocks_ahead_s.is_empty() {
@@ -86,9 +98,10 @@ impl CoordinatorGroup {
             let library = folder.path().join(CLOCK);
             succeeds(&run(Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(library)));
         }
-        let clocks_ahead_s = clocks_ahead_s.to_vec();
-        let mut group =
-            Self { folder, members: Vec::new(), is_slow, partition: Arc::default(), clocks_ahead_s };
+        let mut group = Self { folder, members: Vec::new(), is_slow, partition: Arc::default() };
+        for (number, ahead_s) in clocks_ahead_s.iter().enumerate() {
+            group.set_clock(number, *ahead_s);
+        }
         group.serve(0, &[]);
         (1..count).for_each(|_| group.grow());
         group
@@ -132,8 +145,10 @@ impl CoordinatorGroup {
         if member.wire.is_some() {
             serve.env("QUORATE_ADVERTISE", &member.address);
         }
-        if let Some(ahead_s) = self.clocks_ahead_s.get(number) {
-            serve.env("LD_PRELOAD", self.folder.path().join(CLOCK)).env("CLOCK_AHEAD_S", ahead_s.to_string());
+        if self.clock_link(number).is_symlink() {
+            serve
+                .env("LD_PRELOAD", self.folder.path().join(CLOCK))
+                .env("CLOCK_AHEAD_LINK", self.clock_link(number));
         }
         serve.args(["serve", "--log", "info", "--listen", &member.listen, "--state-dir"]);
         serve.arg(self.state_dir(number)).args(more);

@@ -280,7 +280,11 @@ impl Process {
             .any(|status| !["T", "Z", "X"].iter().any(|state| status.contains(&format!("\nState:\t{state}"))))
     }
 
-    fn signal(&self, name: &str) {
+    /// Sends the signal with this name, such as `HUP`.
+    ///
+    /// # Panics
+    /// If the signal cannot be sent.
+    pub fn signal(&self, name: &str) {
         // Every shell has a `kill` builtin, but not every machine has the binary.
         let sent = Command::new("sh").args(["-c", &format!("kill -{name} {}", self.child.id())]).status();
         assert!(sent.is_ok_and(|status| status.success()), "our own child can be signalled");

@@ -1,9 +1,14 @@
 """`cluster.executor()`, and the advice in errors and interrupts."""
 
 import functools
+import os
 import re
+import subprocess
+import sys
+import tempfile
 import threading
 from concurrent import futures
+from pathlib import Path
 from unittest import mock
 
 import cluster
@@ -11,6 +16,17 @@ from test_local import for_ever
 from with_cluster import WithCluster
 
 from quorate import CallError, CannotSendError
+
+LEAVES_CALLS_OPEN = """
+import quorate
+
+def square(n):
+    return n * n
+
+executor = quorate.Cluster(workers=1).executor()
+for n in (2, 3):
+    executor.submit(square, n).add_done_callback(lambda future: print(future.result()))
+"""
 
 
 def share(x, *, of=12):
@@ -35,6 +51,14 @@ class Executing(WithCluster):
         self.assertIsInstance(unsendable.exception(0), CannotSendError)
         self.assertEqual((len(self.cluster.jobs()), self.take_warnings()), (3, ""))
         self.assertRaises(RuntimeError, executor.submit, abs, 1)
+
+    def test_the_interpreter_ends_only_after_the_open_calls(self):
+        script = Path(self.enterContext(tempfile.TemporaryDirectory()), "script.py")
+        environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+        for ending in ("", "executor.shutdown(wait=False)"):
+            script.write_text(LEAVES_CALLS_OPEN + ending)
+            printed = subprocess.check_output([sys.executable, script], env=environment, text=True, timeout=cluster.PATIENCE_S)
+            self.assertEqual(sorted(printed.split()), ["4", "9"])
 
     def test_a_job_for_which_nobody_waits_is_stopped(self):
         with self.cluster.executor() as executor:

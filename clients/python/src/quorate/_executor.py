@@ -50,7 +50,10 @@ class _Call:
 
 
 class BatchingExecutor(futures.Executor):
-    """A future can be cancelled until it has its result. A job is stopped once no future waits for it."""
+    """A future can be cancelled until it has its result. A job is stopped once no future waits for it.
+
+    Its threads run only while calls are open, and are no daemons. So the interpreter waits for those calls before it ends.
+    """
 
     def __init__(self, gateway: Gateway, options: Options) -> None:
         self._gateway = gateway
@@ -81,8 +84,8 @@ class BatchingExecutor(futures.Executor):
             call.future.add_done_callback(self._forget)
             self._last_call_s = time.monotonic()
             if not self._is_sending:
+                threading.Thread(target=self._send_batches, daemon=False).start()
                 self._is_sending = True
-                threading.Thread(target=self._send_batches, daemon=True).start()
         return call.future
 
     def map(self, fn: Callable[..., Any], *iterables: Iterable[Any], **keywords: Any) -> Iterator[Any]:
@@ -161,7 +164,11 @@ class BatchingExecutor(futures.Executor):
             return
         with self._changed:
             self._jobs += 1
-        threading.Thread(target=self._follow, args=(follower, calls, batch), daemon=True).start()
+        try:
+            threading.Thread(target=self._follow, args=(follower, calls, batch), daemon=False).start()
+        except RuntimeError:
+            # Some versions of Python start no thread once the main one has ended.
+            self._follow(follower, calls, batch)
 
     def _can_send_function(self, batch: list[_Call]) -> bool:
         """False if all calls have one function, and that is at fault."""

@@ -15,9 +15,36 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 const KILL_PAUSE: Duration = Duration::from_millis(5);
 
 /// A process that has not exited.
-struct LiveProcess {
-    id: Pid,
+#[derive(Clone, Copy)]
+pub(super) struct LiveProcess {
+    pub(super) id: Pid,
     parent: Pid,
+    /// These two have a bit for each signal. They are known only on Linux.
+    ignored: u64,
+    handled: u64,
+}
+
+impl LiveProcess {
+    pub(super) fn is_child(self) -> bool {
+        self.parent == getpid()
+    }
+
+    pub(super) fn ignores(self, signal: i32) -> bool {
+        self.ignored & (1 << (signal - 1)) != 0
+    }
+
+    pub(super) fn handles(self, signal: i32) -> bool {
+        self.handled & (1 << (signal - 1)) != 0
+    }
+
+    pub(super) fn signal(self, signal: Signal) {
+        // It may have ended meanwhile.
+        let _ = kill_process(self.id, signal);
+    }
+}
+
+pub(super) fn own_process() -> Option<LiveProcess> {
+    live_processes().into_iter().find(|process| process.id == getpid())
 }
 
 /// Makes this process the parent of its descendants whose own parent ends. Only Linux can do that.
@@ -28,10 +55,9 @@ pub(super) fn adopt_orphans() {
 
 /// Sends a signal to every descendant. Returns whether there was any.
 pub(super) fn signal_all(signal: Signal) -> bool {
-    let found = descendants();
+    let found = all();
     for process in &found {
-        // It may have ended meanwhile.
-        let _ = kill_process(*process, signal);
+        process.signal(signal);
     }
     !found.is_empty()
 }
@@ -48,22 +74,23 @@ pub(super) fn kill_all() -> bool {
     true
 }
 
-fn descendants() -> Vec<Pid> {
+/// Lists each descendant after its parent.
+pub(super) fn all() -> Vec<LiveProcess> {
     let mut others = live_processes();
-    let mut found = vec![getpid()];
+    let mut found: Vec<_> = others.extract_if(.., |process| process.is_child()).collect();
     let mut next = 0;
     while let Some(parent) = found.get(next).copied() {
-        found.extend(others.extract_if(.., |process| process.parent == parent).map(|process| process.id));
+        found.extend(others.extract_if(.., |process| process.parent == parent.id));
         next += 1;
     }
-    found.split_off(1)
+    found
 }
 
 /// Parses the id, the state and the parent's id of a process. A zombie has exited.
 fn parse(id: &str, state: &str, parent: &str) -> Option<LiveProcess> {
     let id = Pid::from_raw(id.parse().ok()?)?;
     let parent = Pid::from_raw(parent.parse().ok()?)?;
-    (!state.starts_with('Z')).then_some(LiveProcess { id, parent })
+    (!state.starts_with('Z')).then_some(LiveProcess { id, parent, ignored: 0, handled: 0 })
 }
 
 #[cfg(target_os = "linux")]
@@ -73,7 +100,12 @@ fn live_processes() -> Vec<LiveProcess> {
         let stat = String::from_utf8_lossy(&stat);
         // The name of the program stands in parentheses, and may have any bytes.
         let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
-        parse(entry.file_name().to_str()?, fields.next()?, fields.next()?)
+        let process = parse(entry.file_name().to_str()?, fields.next()?, fields.next()?)?;
+        // The parent is field 4, and the masks are fields 33 and 34.
+        let mut masks = fields.skip(28).map_while(|mask| mask.parse().ok());
+        let ignored = masks.next().unwrap_or(0);
+        let handled = masks.next().unwrap_or(0);
+        Some(LiveProcess { ignored, handled, ..process })
     };
     std::fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(read).collect()
 }

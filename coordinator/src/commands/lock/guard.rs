@@ -37,6 +37,7 @@ use tokio::{
 use super::{
     clock, descendants,
     orders::{Lease, Order, Report, line},
+    relay::SignalRelay,
     signals,
 };
 
@@ -44,6 +45,9 @@ use super::{
 const NUMBER_VARIABLE: &str = "QUORATE_LOCK_NUMBER";
 /// A wait does not count the time in which the machine is suspended, so the guard reads the clock this often.
 const WAIT_MS_MAX: u64 = 100;
+/// How often the guard looks for orphans after the first process has ended. Before the first look, a signal to the whole
+/// process group has time to arrive as an order.
+const LOOK_MS: u64 = 100;
 const EVENTS_MAX: usize = 16;
 
 /// The guard, as `coordinator lock` sees it. When this is dropped, the guard stops the command.
@@ -125,7 +129,7 @@ pub(super) fn run(pipes: &[RawFd], command: &[OsString]) -> io::Result<ExitCode>
     let mut report = reopen(report, File::options().write(true))?;
     descendants::adopt_orphans();
     // A service manager signals every process of a service, and the guard must outlive the command.
-    signals::block_all_requests_to_end()?;
+    signals::block_those_passed_on()?;
     let Some(Order::Start { number, lease }) = orders.next() else { return Ok(ExitCode::SUCCESS) };
 
     let (events, queue) = sync_channel(EVENTS_MAX);
@@ -206,8 +210,7 @@ fn next_before(queue: &Receiver<Event>, deadline_ms: u64) -> Option<Event> {
     loop {
         let left_ms = deadline_ms.checked_sub(clock::now_ms()).filter(|left_ms| *left_ms > 0)?;
         match queue.recv_timeout(Duration::from_millis(left_ms.min(WAIT_MS_MAX))) {
-            // An event that arrives after the deadline may have happened after it.
-            Ok(event) => return Some(event).filter(|_| clock::now_ms() < deadline_ms),
+            Ok(event) => return Some(event),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return None,
         }
@@ -215,34 +218,47 @@ fn next_before(queue: &Receiver<Event>, deadline_ms: u64) -> Option<Event> {
 }
 
 fn watch(child: Pid, queue: &Receiver<Event>, mut lease: Lease) -> Report {
-    let mut was_signalled = false;
+    let mut relay = SignalRelay::new(child);
+    let mut exit = None;
+    let mut look_ms = u64::MAX;
     loop {
-        match next_before(queue, lease.terminate_at_ms) {
-            Some(Event::Order(Order::Renew(renewed) | Order::Start { lease: renewed, .. })) => {
+        let event = next_before(queue, lease.terminate_at_ms.min(look_ms));
+        // An event that arrives after the lease may have happened after it.
+        if clock::now_ms() >= lease.terminate_at_ms {
+            break;
+        }
+        match (event, exit) {
+            (Some(Event::Order(Order::Renew(renewed) | Order::Start { lease: renewed, .. })), _) => {
                 lease = renewed;
             }
-            Some(Event::Order(Order::Signal(received))) => {
-                was_signalled = true;
-                if !received.is_from_terminal {
-                    // The command may have just ended.
-                    let _ =
-                        kill_process(child, if received.is_interrupt { Signal::INT } else { Signal::TERM });
-                }
+            (Some(Event::Order(Order::Signal(received))), _) => relay.pass_on(received),
+            (Some(Event::Exited(status)), _) => {
+                relay.note_exit(status);
+                exit = Some(status);
+                look_ms = clock::now_ms() + LOOK_MS;
             }
-            Some(Event::Exited(status)) => {
-                // A command that has ended by itself may leave a service running. Any other leaves unfinished work.
-                let is_complete = status.exited() && !was_signalled;
-                if !is_complete && !stop(queue, lease) {
-                    return Report::Unstoppable;
-                }
-                let code = status.exit_status().and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX);
-                return status.terminating_signal().map_or(Report::Exited(code), Report::Signalled);
+            (Some(Event::AllExited), Some(status)) => return report_of(status),
+            (None, Some(_)) if relay.is_stopping() => {
+                relay.ask_orphans();
+                look_ms = clock::now_ms() + LOOK_MS;
             }
-            Some(Event::Order(Order::Stop) | Event::Abandoned | Event::AllExited) | None => {
-                return if stop(queue, lease) { Report::Stopped } else { Report::Unstoppable };
+            // A command that has ended by itself may leave a service running. One that has crashed leaves unfinished work.
+            (None, Some(status)) => {
+                return if status.exited() || stop(queue, lease) {
+                    report_of(status)
+                } else {
+                    Report::Unstoppable
+                };
             }
+            (Some(Event::Order(Order::Stop) | Event::Abandoned | Event::AllExited) | None, _) => break,
         }
     }
+    if stop(queue, lease) { Report::Stopped } else { Report::Unstoppable }
+}
+
+fn report_of(status: WaitStatus) -> Report {
+    let code = status.exit_status().and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX);
+    status.terminating_signal().map_or(Report::Exited(code), Report::Signalled)
 }
 
 /// Asks all descendants to end, and kills those that are left after their notice or at the end of the lease. Returns

@@ -8,6 +8,7 @@ mod descendants;
 mod guard;
 mod orders;
 mod participant;
+mod relay;
 mod signals;
 
 use std::{pin::pin, process::ExitCode, time::Duration};
@@ -65,7 +66,7 @@ pub(super) async fn run(arguments: Lock) -> Result<ExitCode, CommandError> {
     let guard = GuardProcess::start(&command).map_err(CommandError::Runtime)?;
     let link = tokio::select! {
         client = client::Client::connect(&target) => LeaderLink::new(client?),
-        Some(signal) = signals.recv() => return Ok(signals::exit_by(signal.number())),
+        Some(signal) = signals.recv() => return Ok(signals::exit_by(signal.number)),
     };
 
     let mut joined = None;
@@ -74,7 +75,7 @@ pub(super) async fn run(arguments: Lock) -> Result<ExitCode, CommandError> {
             Ok(held) => Ok(hold(held, guard, &mut signals).await),
             Err(error) => Err(error),
         },
-        Some(signal) = signals.recv() => Ok(Report::Signalled(signal.number())),
+        Some(signal) = signals.recv() => Ok(Report::Signalled(signal.number)),
     };
     // A process that still runs gets at least the time to live.
     if let Some(proof) = joined.filter(|_| !matches!(ending, Ok(Report::Unstoppable))) {
@@ -133,7 +134,9 @@ async fn acquire(
             Err(error) if has_ended(&error) => {}
             Err(error) => return Err(error),
         }
-        eprintln!("the leader has missed this command's heartbeats, so it joins the queue again");
+        // A holder that the owner has ended keeps its lock until it leaves.
+        let _ = timeout(LEAVE_TIMEOUT, link.leave(proof)).await;
+        eprintln!("this command has lost its place before it began, so it joins the queue again");
     }
 }
 

@@ -2,13 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use client::participants::has_ended;
 use tokio::{
     sync::{Mutex, watch},
-    time::sleep,
+    time::{sleep, timeout},
 };
 use tracing::debug;
-use transport::{Backoff, task};
+use transport::{Backoff, CloseCode, task};
 use wire::participant::{Application, ParticipantProof, Place};
 
 use super::clock;
@@ -16,6 +15,8 @@ use crate::{client::Client, exit::CommandError};
 
 /// How long the command tries to join before it reports that the cluster cannot be reached.
 const JOIN_PATIENCE_MS: u64 = 15_000;
+/// The shortest time after which an unanswered heartbeat is sent again on a new connection.
+const ANSWER_MS_MIN: u64 = 2000;
 
 /// What the leader has last answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,18 +95,29 @@ impl LeaderLink {
         interval_ms: u64,
         heard: &watch::Sender<Heard>,
     ) {
+        let mut answer_ms = clock::now_ms() - last_ms;
         loop {
             sleep(Duration::from_millis((last_ms + interval_ms).saturating_sub(clock::now_ms()))).await;
-            match self.call(u64::MAX, |client| async move { client.heartbeat(proof).await }).await {
+            let began_ms = clock::now_ms();
+            // A connection or a handshake that hangs must be replaced while the lease lasts. A slow link gets more time.
+            let limit = Duration::from_millis(ANSWER_MS_MIN.max(2 * answer_ms));
+            let heartbeat = self.call(u64::MAX, |client| async move { client.heartbeat(proof).await });
+            let answer = timeout(limit, heartbeat).await;
+            answer_ms = clock::now_ms() - began_ms;
+            let Ok(answer) = answer else {
+                if let Ok(client) = self.0.try_lock() {
+                    client.connection().close(CloseCode::Finished, "a heartbeat was not answered");
+                }
+                continue;
+            };
+            match answer {
                 Ok(((), sent_ms)) => {
                     last_ms = sent_ms;
                     heard.send_replace(Heard::At(sent_ms));
                 }
                 Err(error) => {
-                    if !has_ended(&error) {
-                        eprintln!("error: {error}");
-                    }
                     heard.send_replace(Heard::Ended);
+                    eprintln!("the lease is not renewed: {error}");
                     return;
                 }
             }

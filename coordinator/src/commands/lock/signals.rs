@@ -1,4 +1,4 @@
-//! Receives SIGINT and SIGTERM for `coordinator lock`.
+//! Receives the signals that `coordinator lock` passes on to its command.
 //!
 //! The signals are blocked and read, and get no handler. So the process learns who has sent them, can still die of one, and
 //! the command inherits the caller's choice to ignore one.
@@ -9,25 +9,37 @@ use nix::sys::signal::{SigSet, Signal, raise};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
-const QUEUED_SIGNALS_MAX: usize = 8;
+use super::descendants;
 
-/// SIGINT or SIGTERM.
+const QUEUED_SIGNALS_MAX: usize = 8;
+const PASSED_ON: [Signal; 6] =
+    [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP, Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGUSR2];
+
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct ReceivedSignal {
-    pub(super) is_interrupt: bool,
+    pub(super) number: i32,
     /// The terminal sends Ctrl-C to the whole process group, and so also to the command.
     pub(super) is_from_terminal: bool,
 }
 
-impl ReceivedSignal {
-    pub(super) fn number(self) -> i32 {
-        (if self.is_interrupt { Signal::SIGINT } else { Signal::SIGTERM }) as i32
-    }
+pub(super) fn is_passed_on(number: i32) -> bool {
+    PASSED_ON.iter().any(|signal| *signal as i32 == number)
+}
+
+/// Returns whether a key of the terminal sends this signal.
+pub(super) fn has_key(number: i32) -> bool {
+    number == Signal::SIGINT as i32 || number == Signal::SIGQUIT as i32
 }
 
 /// Starts to receive the signals. Call this before any other thread is started, because threads inherit what is blocked.
 pub(super) fn receive() -> io::Result<mpsc::Receiver<ReceivedSignal>> {
-    let signals = Signal::SIGINT | Signal::SIGTERM;
+    // Linux queues a blocked signal even if it is ignored, so a hang-up would end a waiter under `nohup`.
+    let own = descendants::own_process();
+    let is_wanted = |signal: &Signal| {
+        matches!(signal, Signal::SIGINT | Signal::SIGTERM)
+            || own.is_none_or(|own| !own.ignores(*signal as i32))
+    };
+    let signals: SigSet = PASSED_ON.into_iter().filter(is_wanted).collect();
     signals.thread_block()?;
     let mut next = reader_of(signals)?;
     let (sender, received) = mpsc::channel(QUEUED_SIGNALS_MAX);
@@ -41,9 +53,10 @@ fn reader_of(signals: SigSet) -> io::Result<impl FnMut() -> Option<ReceivedSigna
     let descriptor = SignalFd::with_flags(&signals, SfdFlags::SFD_CLOEXEC)?;
     Ok(move || {
         let signal = descriptor.read_signal().ok()??;
+        let number = signal.ssi_signo.cast_signed();
         Some(ReceivedSignal {
-            is_interrupt: signal.ssi_signo == Signal::SIGINT as u32,
-            is_from_terminal: signal.ssi_code == nix::libc::SI_KERNEL,
+            number,
+            is_from_terminal: has_key(number) && signal.ssi_code == nix::libc::SI_KERNEL,
         })
     })
 }
@@ -54,15 +67,15 @@ fn reader_of(signals: SigSet) -> io::Result<impl FnMut() -> Option<ReceivedSigna
 fn reader_of(signals: SigSet) -> io::Result<impl FnMut() -> Option<ReceivedSignal>> {
     use nix::unistd::{getpgrp, tcgetpgrp};
     Ok(move || {
-        let is_interrupt = signals.wait().ok()? == Signal::SIGINT;
+        let number = signals.wait().ok()? as i32;
         let has_terminal =
             std::fs::File::open("/dev/tty").is_ok_and(|terminal| tcgetpgrp(terminal) == Ok(getpgrp()));
-        Some(ReceivedSignal { is_interrupt, is_from_terminal: is_interrupt && has_terminal })
+        Some(ReceivedSignal { number, is_from_terminal: has_key(number) && has_terminal })
     })
 }
 
-pub(super) fn block_all_requests_to_end() -> io::Result<()> {
-    Ok((Signal::SIGINT | Signal::SIGTERM | Signal::SIGHUP | Signal::SIGQUIT).thread_block()?)
+pub(super) fn block_those_passed_on() -> io::Result<()> {
+    Ok(SigSet::from_iter(PASSED_ON).thread_block()?)
 }
 
 pub(super) fn unblock_all() -> io::Result<()> {

@@ -1034,6 +1034,7 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Place(_) => "place",
         Response::Written(_) => "written",
         Response::Shards(_) => "a list of shards",
+        Response::Locks(_) => "a list of locks",
         Response::Update { .. } => "update",
         Response::View { .. } => "view",
     };

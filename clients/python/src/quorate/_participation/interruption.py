@@ -8,7 +8,7 @@ import signal
 import threading
 from contextlib import suppress
 from types import FrameType
-from typing import Protocol
+from typing import ClassVar, Protocol
 
 
 class LockInterrupt(BaseException):
@@ -17,9 +17,15 @@ class LockInterrupt(BaseException):
     Each block has a subclass of its own, and turns only that into a `LockLostError`.
     """
 
+    #: The one that was raised last.
+    latest: ClassVar[LockInterrupt | None] = None
+
+    def __init__(self) -> None:
+        type(self).latest = self
+
 
 class Interruption(Protocol):
-    """Is made where the block begins. `fire` and `disarm` are never called at once."""
+    """Is made where the block begins. `fire` may be repeated, but is never called together with `disarm`."""
 
     def fire(self, interrupt: type[LockInterrupt]) -> None: ...
 
@@ -81,7 +87,7 @@ class ByCancellation:
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
         self._task = asyncio.current_task()
-        self._has_cancelled = False
+        self._cancellations = 0
         #: Whether this was the only reason to cancel the task.
         self.was_only_cause = False
 
@@ -91,12 +97,13 @@ class ByCancellation:
             self._loop.call_soon_threadsafe(self._cancel)
 
     def _cancel(self) -> None:
-        self._has_cancelled = self._task is not None and self._task.cancel()
+        if self._task is not None and self._task.cancel():
+            self._cancellations += 1
 
     def disarm(self) -> None:
-        if self._has_cancelled:
+        while self._cancellations:
             # Before Python 3.11, a task does not count the requests to cancel it.
             other_requests = self._task.uncancel() if self._task is not None and hasattr(self._task, "uncancel") else 0
             self.was_only_cause = other_requests == 0
-            self._has_cancelled = False
+            self._cancellations -= 1
         self._task = None

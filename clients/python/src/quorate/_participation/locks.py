@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import math
+import subprocess
+import threading
 import time
+import traceback
 from collections.abc import Callable
 from contextlib import closing
+from typing import Any
 
 from .._errors import LockLostError, QuorateError
 from .._rules import Gateway
@@ -14,6 +18,7 @@ from .._waiting import complete
 from .connection import Failure, is_transient
 from .interruption import ByCancellation, Interruption, LockInterrupt, of_this_thread
 from .monitor import Forks, Monitor, Waiter, block, now, start_thread
+from .programs import Command, Program
 from .seat import (
     ANSWER_S,
     LEAVE_S,
@@ -32,7 +37,10 @@ _BEGINNING_SHARE = 0.4
 #: Even with a shorter timeout, the cluster has this long to say whether the lock is free.
 _FIRST_ANSWER_S = 3.0
 #: A wait does not count the time in which the machine is suspended, so the clock is read this often.
+#: A block that outlasts its lease is interrupted as often.
 _LOOK_S = 0.05
+#: Even a holder that wakes after the end of its lease has this long for its `finally`.
+_NOTICE_S_MIN = 0.1
 
 
 class _Attempt:
@@ -50,6 +58,11 @@ class _Attempt:
         self._interruption: Interruption | None = None
         self._connection = self.seat.connection()
         self._is_watching = False
+        self._thread = threading.current_thread()
+        #: The end of the last lease, which the seat forgets when it ends.
+        self._lease_end = -math.inf
+        self._interrupts_again_at = math.inf
+        self.programs: list[Program] = []
 
     def _on_change(self) -> None:
         admission = self.seat.admission
@@ -58,6 +71,10 @@ class _Attempt:
             self.granted = admission if admission.holder is None else None
             start_thread("lock", self._watch)
         self.check_lease()
+        if self.seat.lease_end > self._lease_end:
+            self._lease_end = self.seat.lease_end
+            for program in self.programs:
+                self._renew(program)
 
     def _watch(self) -> None:
         with closing(self._connection):
@@ -66,6 +83,24 @@ class _Attempt:
         while not self.monitor.wait_for(lambda: self.seat.error, _LOOK_S):
             with self.monitor.lock:
                 self.check_lease()
+        while not self.monitor.wait_for(lambda: self._interruption is None, _LOOK_S):
+            with self.monitor.lock:
+                self._interrupt_again()
+
+    def _interrupt_again(self) -> None:
+        if self._has_missed_exit():
+            self.leave()
+        elif not self._thread.is_alive():
+            # Another thread may get its id.
+            self._interruption = None
+        elif self._interruption is not None and now() >= self._interrupts_again_at:
+            self._interruption.fire(self.interrupt)
+
+    def _has_missed_exit(self) -> bool:
+        """Whether the last interruption has hit `__exit__` before its first line, so that the block has ended unnoticed."""
+        latest = self.interrupt.latest
+        frames = [frame for frame, _ in traceback.walk_tb(latest.__traceback__)] if latest else []
+        return any(frame.f_code is Lock.__exit__.__code__ and getattr(frame.f_locals.get("self"), "key", None) == self._key for frame in frames)
 
     def _await_grant(self) -> None:
         try:
@@ -83,14 +118,43 @@ class _Attempt:
     def lease_share_left(self) -> float:
         return -math.inf if self.granted is None else (self.seat.lease_end - now()) / self.granted.lease_s
 
+    @property
+    def notice_s(self) -> float:
+        """How long a block or a program has to end by itself."""
+        return 0 if self.granted is None else self.granted.lease_s * _GIVING_UP_SHARE
+
     def check_lease(self) -> None:
         """Gives the lock up for good if its lease is nearly over."""
-        if self.is_in_block and self.lost is None and self.lease_share_left() <= _GIVING_UP_SHARE:
-            cause = self.seat.error or "no leader has confirmed it in time"
-            self.lost = LockLostError(f"the lock `{self._key}` is lost: {cause}")
-            self.seat.end(self.lost)
-            if self._interruption is not None:
-                self._interruption.fire(self.interrupt)
+        if self.lease_share_left() <= _GIVING_UP_SHARE:
+            self.lose(self.seat.error or "no leader has confirmed it in time")
+
+    def lose(self, cause: object) -> None:
+        if not self.is_in_block or self.lost is not None:
+            return
+        self.lost = LockLostError(f"the lock `{self._key}` is lost: {cause}")
+        self.seat.end(self.lost)
+        for program in self.programs:
+            program.stop(self.notice_s)
+        self._interrupts_again_at = now() + max(min(self.notice_s, self._lease_end - now()), _NOTICE_S_MIN)
+        if self._interruption is not None:
+            self._interruption.fire(self.interrupt)
+
+    def start(self, program: Program) -> None:
+        with self.monitor.lock:
+            self.check_lease()
+            if self.lost is not None:
+                raise self.lost
+            self._renew(program)
+            program.start()
+            self.programs.append(program)
+
+    def _renew(self, program: Program) -> None:
+        program.renew(self._lease_end - self.notice_s, self._lease_end)
+
+    def note_ends(self) -> None:
+        """The lock passes on early only once the block and all its programs have ended."""
+        self.programs = [program for program in self.programs if program.has_escaped or not program.is_gone]
+        self.seat.may_leave = not self.is_in_block and not self.programs
 
     def enter(self, interruption: Interruption | None) -> bool:
         """Begins the block, unless the lease has run low again."""
@@ -110,7 +174,12 @@ class _Attempt:
                 self.check_lease()
             finally:
                 self.is_in_block = False
-                self.seat.may_leave = True
+                for program in self.programs:
+                    if program.code is None or program.is_stopping:
+                        program.stop(self.notice_s)
+                    else:
+                        program.release()
+                self.note_ends()
                 self.seat.end(QuorateError(f"the lock `{self._key}` is released"))
         self._connection.interrupt()
 
@@ -174,7 +243,42 @@ class _LockRules:
     async def _leave(self, attempt: _Attempt, wait: Waiter) -> None:
         if attempt.forks == Forks.count:
             attempt.leave()
+            await wait(attempt.monitor, lambda: all(program.is_gone for program in attempt.programs), attempt.notice_s + LEAVE_S)
             await wait(attempt.monitor, lambda: attempt.seat.is_gone, LEAVE_S)
+
+    async def _run(self, command: Command, options: dict[str, Any], wait: Waiter) -> subprocess.CompletedProcess[Any]:
+        attempt = self._attempt
+        if attempt is None or not attempt.is_in_block or attempt.forks != Forks.count:
+            raise RuntimeError(f"`run` works only inside the block that holds the lock `{self.key}`")
+        timeout = options.pop("timeout", None)
+        checks = options.pop("check", False)
+        monitor = attempt.monitor
+        program = Program(command, options, self.number, monitor, attempt.note_ends)
+        try:
+            attempt.start(program)
+            is_in_time = await wait(monitor, lambda: program.is_gone or program.code is not None, timeout)
+        except BaseException:
+            await _stop(attempt, program, attempt.notice_s, wait)
+            raise
+        if not is_in_time:
+            await _stop(attempt, program, 0, wait)
+            raise subprocess.TimeoutExpired(command, timeout, *program.output)
+        if program.error is not None:
+            raise program.error
+        if program.code is None or program.is_stopping:
+            with monitor.lock:
+                attempt.lose("the guard of its program has failed" if program.has_escaped else "no leader has confirmed it in time")
+            raise attempt.lost or QuorateError(f"the program was stopped, because the block of the lock `{self.key}` has ended")
+        completed = subprocess.CompletedProcess(command, program.code, *program.output)
+        if checks:
+            completed.check_returncode()
+        return completed
+
+
+async def _stop(attempt: _Attempt, program: Program, notice_s: float, wait: Waiter) -> None:
+    with attempt.monitor.lock:
+        program.stop(notice_s)
+    await wait(attempt.monitor, lambda: program.is_gone or program not in attempt.programs, notice_s + LEAVE_S)
 
 
 class Lock(_LockRules):
@@ -191,6 +295,10 @@ class Lock(_LockRules):
             raise
         return self
 
+    def run(self, args: Command, **options: Any) -> subprocess.CompletedProcess[Any]:
+        """Like `subprocess.run`, but all processes of the program are stopped before a lost lock passes on."""
+        return complete(self._run(args, options, block))
+
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         attempt = self._attempt
         assert attempt is not None
@@ -198,6 +306,10 @@ class Lock(_LockRules):
             complete(self._leave(attempt, block))
         except attempt.interrupt:
             attempt.leave()
+        except LockInterrupt:
+            # The block of another lock, which stands around this one, is being interrupted.
+            attempt.leave()
+            raise
         if attempt.lost is not None and (error is None or isinstance(error, attempt.interrupt)):
             raise attempt.lost from error
 
@@ -208,6 +320,10 @@ class AsyncLock(_LockRules):
     async def __aenter__(self) -> AsyncLock:  # noqa: PYI034
         await self._acquire(Monitor.wait_in_loop, self._cancel_this_task)
         return self
+
+    async def run(self, args: Command, **options: Any) -> subprocess.CompletedProcess[Any]:
+        """As `Lock.run`. Cancelling it stops the program."""
+        return await self._run(args, options, Monitor.wait_in_loop)
 
     def _cancel_this_task(self) -> Interruption:
         self._cancellation = ByCancellation()

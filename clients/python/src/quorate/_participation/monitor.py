@@ -16,14 +16,14 @@ from queue import Empty, SimpleQueue
 from typing import Protocol
 
 #: The monotonic clock of Linux and of macOS stands still while the machine is suspended. These clocks go on.
-_CLOCK: int | None = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
+CLOCK: int | None = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
 
 Condition = Callable[[], object]
 
 
 def now() -> float:
     """The seconds by which a lease runs out."""
-    return time.monotonic() if _CLOCK is None else time.clock_gettime(_CLOCK)
+    return time.monotonic() if CLOCK is None else time.clock_gettime(CLOCK)
 
 
 class Monitor:

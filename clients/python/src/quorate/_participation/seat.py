@@ -109,7 +109,9 @@ class Seat:
             with self._monitor.lock:
                 self.end(error)
                 self._on_change()
-        if self.admission and not has_ended(self.error) and self._monitor.wait_for(lambda: self.may_leave, self.admission.lease_s):
+        # A holder that the cluster's owner has ended keeps its lock until it leaves.
+        has_place = "lock" in self._application or not has_ended(self.error)
+        if self.admission and has_place and self._monitor.wait_for(lambda: self.may_leave, self.admission.lease_s):
             self._leave()
         with self._monitor.lock:
             self.is_gone = True

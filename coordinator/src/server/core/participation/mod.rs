@@ -95,7 +95,7 @@ impl Core {
             ParticipationRequest::EndSilent => self.end_silent(),
             ParticipationRequest::RenewAll => self.participants.heartbeats.renew_all(self.clock.now_ms()),
             ParticipationRequest::Locks { lock, reply } => {
-                self.reply(reply, self.lock_places(lock.as_deref()))
+                self.reply(reply, self.lock_places(lock.as_deref()));
             }
             ParticipationRequest::EndHolder { order, by, reply } => {
                 let holder = self.end_holder(order, by);

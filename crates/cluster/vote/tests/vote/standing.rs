@@ -222,3 +222,30 @@ fn a_quarantined_worker_has_no_seat_in_an_electorate_of_all() {
     assert!(last.is_some_and(|ballots| ballots <= 4), "{last:?}");
     assert!(cluster.machine.job(JOB).is_some_and(|job| job.state().is_over()));
 }
+
+#[test]
+fn a_clock_that_is_set_dates_the_entries_and_leaves_a_quarantine_its_length() {
+    const YEAR_MS: u64 = 365 * 24 * 3600 * 1000;
+    for date_ms in [YEAR_MS, 3 * YEAR_MS] {
+        let mut cluster = cluster(&FOUR_AND_A_LIAR, 1);
+        cluster.now_ms = 2 * YEAR_MS;
+        cluster.machine.set_clock(date_ms);
+        cluster.submit(Policy::default(), 400);
+        while quarantined(&cluster).is_empty() {
+            assert!(cluster.deliver_one(), "the liar is eventually quarantined");
+        }
+        for entry in &cluster.records {
+            if let Record::Decided(decided) = &entry.record {
+                assert_eq!(entry.at_ms, date_ms);
+                assert!(date_ms - decided.opened_ms <= cluster.now_ms - 2 * YEAR_MS);
+            }
+        }
+        cluster.handle(Input::JobAbandoned { job: JOB }).expect("it is open");
+        cluster.machine.set_clock(5 * YEAR_MS);
+        let liar = id(&cluster, 0);
+        cluster.pass_ms(FIRST_QUARANTINE_MS / 2);
+        assert!(record_of(&cluster, liar).quarantine.is_some());
+        cluster.pass_ms(FIRST_QUARANTINE_MS / 2);
+        assert!(record_of(&cluster, liar).quarantine.is_none());
+    }
+}
