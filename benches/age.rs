@@ -3,8 +3,10 @@
 //! Two clusters run 2,000 jobs and 200,000 jobs of one check each. The benchmark then alternates between their
 //! ledgers, and times a snapshot, a start, and the requests of `coordinator status` on a follower.
 //! Options: `--rounds N` (default 5), `--items N` (the jobs of the old cluster, default 200000), and
-//! `--only jobs` or `--only locks` for one measurement.
+//! `--only jobs`, `--only disk` or `--only locks` for one measurement. That of the disk makes 50 writes for each item.
 
+#[path = "age/disk.rs"]
+mod disk;
 #[path = "age/locks.rs"]
 mod locks;
 
@@ -42,6 +44,9 @@ fn main() -> ExitCode {
         build()?;
         if is_chosen("jobs") {
             measure(rounds, old_jobs)?;
+        }
+        if is_chosen("disk") {
+            disk::measure(50 * u64::from(old_jobs))?;
         }
         if is_chosen("locks") {
             locks::measure()?;

@@ -1,13 +1,7 @@
 //! Measures the disks of three coordinators whose ledger has a limit, while a shard's owner overwrites the same keys beside an
 //! endless search. Then a fourth coordinator joins.
 
-use std::{
-    error::Error,
-    fs, io,
-    os::unix::fs::MetadataExt,
-    path::Path,
-    time::Instant,
-};
+use std::{error::Error, fs, io, os::unix::fs::MetadataExt, path::Path, time::Instant};
 
 use client::Client;
 use ledger::{DATABASE_FILE, LedgerReader};
@@ -54,7 +48,8 @@ pub(super) fn measure(writes: u64) -> Result<(), Box<dyn Error>> {
     fs::create_dir(&copy)?;
     fs::write(copy.join(DATABASE_FILE), &fetched)?;
     let ledger = LedgerReader::open(&copy)?.0;
-    let kept = ledger.entries(..)?.without_expired().try_fold(0_u64, |count, found| found.map(|_| count + 1))?;
+    let kept =
+        ledger.entries(..)?.without_expired().try_fold(0_u64, |count, found| found.map(|_| count + 1))?;
     let search = *ledger.unfinished_jobs()?.first().ok_or("the search has ended")?;
     let started = Instant::now();
     cluster.add_coordinator()?;
@@ -82,7 +77,8 @@ async fn write(client: &Client, writes: u64, dir: &Path) -> Result<(), Box<dyn E
                 let value = blake3::hash(&(sequence * KEYS + tile).to_le_bytes()).to_hex().to_string();
                 OwnedWrite { key: format!("world/{tile}"), value: Some(value), epoch }
             };
-            let receipt = client.write(&WriteBatch::sign(&key, sequence, (0..KEYS).map(write).collect())).await?;
+            let receipt =
+                client.write(&WriteBatch::sign(&key, sequence, (0..KEYS).map(write).collect())).await?;
             if let Some(refused) = receipt.refused.first() {
                 return Err(format!("a write is refused: {refused:?}").into());
             }

@@ -156,7 +156,7 @@ impl GenerationKeeper {
             }
             Err(AskFailure::OtherKey(_)) => CallFinding::Settled,
             Err(AskFailure::Unsupported) => self.look_for_rival(&self.context.owner, address).await,
-            Err(AskFailure::Silent | AskFailure::Refused) => CallFinding::Open,
+            Err(AskFailure::Silent | AskFailure::Refused | AskFailure::Expired(_)) => CallFinding::Open,
         }
     }
 
