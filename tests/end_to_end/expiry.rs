@@ -17,7 +17,7 @@ pub(crate) const LIMIT_KEY: &str = "cluster/keep-ledger";
 /// What a coordinator logs after a round of the expiry, and before it replaces its ledger.
 pub(crate) const HAVE_EXPIRED: &str = "entries have expired";
 pub(crate) const IS_REPLACED: &str = "fetching what is kept";
-/// The values of a flood exceed [`LIMIT`], and also what Raft's log keeps for a member that is away.
+/// The values of a flood exceed [`LIMIT`], and make Raft take a snapshot.
 const FLOOD_WRITES: u32 = 1500;
 const VALUE_BYTES: usize = 3000;
 const SEARCH: &str = "first(p in 4000.. if is_prime(p): powmod(2, p - 1, p^2) == 1)";
@@ -48,6 +48,26 @@ fn write_values(addresses: &str, state_dir: &Path, count: u32, keys: u32) -> Res
 pub(crate) fn flood(group: &CoordinatorGroup) {
     let addresses = [0, 1, 2].map(|member| group.address(member)).join(",");
     until(|| write_values(&addresses, &group.state_dir(0), FLOOD_WRITES, 4), Result::is_ok).expect("checked");
+}
+
+/// Writes and lets entries expire, until the member `absent` cannot catch up from the others' logs or entries. Returns a position
+/// that has expired. The ledger must have a limit.
+pub(crate) fn leave_behind(group: &mut CoordinatorGroup, absent: usize) -> u64 {
+    let early = size(&group.state_dir(group.leader())) + u64::from(FLOOD_WRITES / 2);
+    flood(group);
+    flood(group);
+    restart_others(group, absent, early);
+    early
+}
+
+/// Kills and restarts all members but one, which drops the part of Raft's log that they hold only in memory. Then waits until
+/// `position` has expired on them.
+pub(crate) fn restart_others(group: &mut CoordinatorGroup, absent: usize, position: u64) {
+    for member in [1, 2].map(|other| (absent + other) % 3) {
+        group.kill(member);
+        group.serve(member, &[]);
+        wait_for_base(&group.state_dir(member), position);
+    }
 }
 
 fn flood_alone(cluster: &Cluster) {
@@ -104,10 +124,7 @@ fn members_return_and_join_after_their_entries_have_expired_beside_an_open_searc
     until(|| printed(&group.run_client(&["status"])), |status| status.contains("up to p = "));
     drop(workers);
     succeeds(&group.run_client(&["propose", LIMIT_KEY, LIMIT]));
-    flood(&group);
-    let early = size(&group.state_dir(0));
-    flood(&group);
-    (0..2).for_each(|member| wait_for_base(&group.state_dir(member), early));
+    let early = leave_behind(&mut group, 2);
 
     group.serve(2, &[]);
     group.process(2).wait_until_printed(IS_REPLACED);

@@ -334,10 +334,7 @@ fn kill_all_in_expiry(group: &mut CoordinatorGroup, watched: usize) {
 fn kill_in_replacement(group: &mut CoordinatorGroup, victim: usize) {
     set_limit(group, LIMIT);
     group.kill(victim);
-    let early = expiry::size(&group.state_dir(victim));
-    expiry::flood(group);
-    expiry::flood(group);
-    (1..3).for_each(|other| expiry::wait_for_base(&group.state_dir((victim + other) % 3), early));
+    let early = expiry::leave_behind(group, victim);
     group.serve(victim, &[]);
     group.process(victim).wait_until_printed(IS_REPLACED);
     group.kill(victim);

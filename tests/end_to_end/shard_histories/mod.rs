@@ -225,11 +225,7 @@ impl World {
         self.read_ledger();
         // This keeps the entries that arrive until the limit is lifted.
         set_limit(&self.group, "8MB");
-        for member in [1, 2].map(|other| (absent + other) % 3) {
-            self.group.kill(member);
-            self.group.serve(member, &[]);
-            expiry::wait_for_base(&self.group.state_dir(member), early);
-        }
+        expiry::restart_others(&mut self.group, absent, early);
         set_limit(&self.group, "");
         self.group.serve(absent, &[]);
         expiry::wait_for_base(&self.group.state_dir(absent), early);

@@ -101,6 +101,8 @@ pub(super) struct JobRecord {
     /// The digests of the stored outcomes, both accepted and audited ones.
     pub(super) stored: BTreeSet<Digest>,
     pub(super) is_question: bool,
+    /// The attached file, if this leader has received it and so holds a reference to it.
+    pub(super) held_file: Option<Digest>,
     /// The outcome digest and prover of each fetched witness, by task index.
     pub(super) witnesses: BTreeMap<u64, Vec<(Digest, NodeId)>>,
     /// The entries of a small job up to its end, cached so that its result needs no disk read.
@@ -123,6 +125,7 @@ impl JobRecord {
             stderr: BTreeMap::new(),
             stored: BTreeSet::new(),
             is_question,
+            held_file: None,
             witnesses: BTreeMap::new(),
             entries: None,
             result_sender: None,

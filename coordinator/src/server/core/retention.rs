@@ -88,6 +88,12 @@ impl Core {
 
     /// Notes the end of a job, whose value may take the room of older ones.
     pub(super) fn retain_value(&mut self, id: JobId) {
+        if let Some(file) = self.jobs.get_mut(id).and_then(|record| record.held_file.take()) {
+            // From the commit on, the ledger alone protects the file, until the job expires.
+            let files = self.log.reader().files().clone();
+            self.driver
+                .when_durable_lazily(DeferredAction::Reply(Box::new(move || files.store().release(&file))));
+        }
         let Some(job) = self.driver.machine().job(id) else { return };
         if job.state() == JobState::Abandoned {
             self.retention.note_abandoned(id, job.task_count());

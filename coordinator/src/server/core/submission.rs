@@ -43,6 +43,7 @@ impl Core {
         let tasks =
             Box::new(PlannedTasks::new(&definition, submitter(self.state(), submitted.submitter, user)));
         let mut record = JobRecord::new(Some(definition), is_question);
+        record.held_file = submitted.file;
         let progress = record.progress.subscribe();
         let (result_sender, result) = oneshot::channel();
         let (durable_sender, is_durable) = oneshot::channel();
