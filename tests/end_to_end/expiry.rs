@@ -8,6 +8,7 @@ use quorate_tests::{
     cluster::{Cluster, last_json},
     group::CoordinatorGroup,
     process::{Process, command, printed, run, succeeds, until},
+    slow_wire::DELAY_MS,
 };
 use record::agreed::Proposal;
 use transport::identity;
@@ -47,7 +48,10 @@ fn write_values(addresses: &str, state_dir: &Path, count: u32, keys: u32) -> Res
 /// Overwrites a few keys until all earlier entries are due to expire.
 pub(crate) fn flood(group: &CoordinatorGroup) {
     let addresses = [0, 1, 2].map(|member| group.address(member)).join(",");
+    // Slow wires would take minutes for this much.
+    group.set_round_trip_ms(0);
     until(|| write_values(&addresses, &group.state_dir(0), FLOOD_WRITES, 4), Result::is_ok).expect("checked");
+    group.set_round_trip_ms(2 * DELAY_MS);
 }
 
 /// Writes and lets entries expire, until the member `absent` cannot catch up from the others' logs or entries. Returns a position

@@ -17,7 +17,7 @@ use std::{
 use crate::partition::{DatagramFate, Partition};
 
 /// The one-way delay at the start.
-const DELAY_MS: u64 = 10;
+pub const DELAY_MS: u64 = 10;
 /// One in this many datagrams is dropped in each direction.
 const DROP_ONE_IN: usize = 50;
 /// The capacity of the channel to the delivery thread.
