@@ -391,7 +391,9 @@ fn numbers_rise_after_a_restore_also_for_a_waiter_in_the_backup() {
         process.suspend();
         process
     });
-    succeeds(&cluster.run_client(&["backup", "monday"]));
+    let mut backup = command("coordinator");
+    backup.arg("backup").arg(cluster.folder().join("monday"));
+    succeeds(&run(backup.arg("--state-dir").arg(cluster.state_dir())));
     force(&cluster);
     force(&cluster);
     let lost = number_of(cluster.client(&["lock", "door"]));

@@ -110,7 +110,7 @@ fn dates_follow_a_clock_that_is_set_and_no_lease_does() {
     let mut lock = group.client(&["lock", "other"]);
     let number = succeeds(&run(lock.args(["--", "printenv", "QUORATE_LOCK_NUMBER"])));
     assert!(number.parse::<i64>().expect("a number") >= 1000 * date_ms, "the corrected clock gives a floor");
-    succeeds(&group.run_client(&["ledger", "verify"]));
+    succeeds(&group.run_on_member(0, &["ledger", "verify"]));
 }
 
 #[test]

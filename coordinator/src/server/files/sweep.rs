@@ -62,6 +62,7 @@ pub(super) struct FoundNeeds {
 pub(super) struct Sweeper {
     company: Company,
     started: SystemTime,
+    running_since: Instant,
     clock: ClockSteps,
     /// The pieces of each open job. Finding them requires planning the job.
     pieces: BTreeMap<JobId, Vec<Digest>>,
@@ -76,6 +77,7 @@ impl Sweeper {
         Self {
             company,
             started: SystemTime::now(),
+            running_since: Instant::now(),
             clock: ClockSteps::new(),
             pieces: BTreeMap::new(),
             released: BTreeMap::new(),
@@ -105,6 +107,8 @@ impl Sweeper {
 
     /// Deletes the files that may go, and returns the needed ones that are missing or damaged. Blocks on the disk.
     pub(super) fn sweep(&mut self, keeper: &FileKeeper) -> Result<NeededFiles, LedgerError> {
+        // After the clock has gone back, a file that is still arriving must not look like one of an earlier run.
+        self.started = self.started.min(SystemTime::now() - self.running_since.elapsed());
         for store in keeper.stores() {
             store.begin_sweep();
             store.remove_unfinished(self.started);

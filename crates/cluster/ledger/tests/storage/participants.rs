@@ -217,3 +217,23 @@ fn a_snapshot_in_the_middle_of_a_batch_lets_the_batch_go_on() {
     assert_eq!(state.participants().prefix(PREFIX).map(|sharded| sharded.keys_in(HIGH)), Ok(1));
     assert_eq!(state.participants().queue("door").collect::<Vec<_>>(), [worker(13).node_id()]);
 }
+
+#[test]
+fn epochs_count_on_from_a_floor_which_never_lowers_them() {
+    let floor = |floor| entry(Participation::Floor(floor).into());
+    let regains = |epoch| leaves(BEA, &[shard(HashRange::ALL, ADA, None, epoch)]);
+    let raised = [shared(), vec![floor(1000)]].concat();
+    let sound = [raised.clone(), vec![regains(1000)], writes(ADA, HIGH_KEY, 1000)].concat();
+    assert_eq!(faults_of(&sound), [""; 0]);
+    let dismissed = Participation::Dismissed { participant: worker(ADA).node_id(), by: key().node_id() };
+    for (wrong, fault) in [
+        (regains(BEA_LEAVES + 1), "and not 1000"),
+        (floor(999), "must be from 1000"),
+        (floor(1 << 53), "must be from 1000"),
+        (entry(dismissed.into()), "holds no lock"),
+    ] {
+        let entries = [raised.clone(), vec![wrong]].concat();
+        assert!(faults_of(&entries).concat().contains(fault), "{fault}");
+        assert_eq!(state_after(&entries).participants(), state_after(&raised).participants());
+    }
+}
