@@ -54,6 +54,7 @@ use crate::server::{
     local_ledger::LocalLedger,
     member_group::{AdmittedPeer, MemberChangeError, MemberFuture, MemberGroup, RotationError},
     outcomes::AcceptedOutcomes,
+    room::RoomGate,
 };
 
 /// The maximum number of concurrent requests per member.
@@ -100,6 +101,7 @@ pub(super) struct MemberService {
     join_requests: mpsc::Sender<()>,
     pub(super) role: watch::Receiver<CoordinatorRole>,
     pub(super) health: watch::Sender<Health>,
+    room: RoomGate,
     /// Whether the last answer of every other member said that it can decode the entries about units.
     pub(super) members_read_units: AtomicBool,
     /// Whether the last answer of some member said that it cannot decode the entries about participants.
@@ -135,6 +137,7 @@ impl MemberService {
             join_requests,
             role,
             health: watch::Sender::default(),
+            room: RoomGate::default(),
             members_read_units: AtomicBool::new(false),
             has_member_without_participants: AtomicBool::new(false),
             entry_levels: watch::Sender::default(),
@@ -219,6 +222,10 @@ impl MemberService {
                 let source = standby::StandbySource { ledger, outcomes, progress: self.disk.progress() };
                 return standby::follow(&mut stream, copy, awaited_bytes, connection, source).await;
             }
+            Opening::Request(Request::Health) if is_member => {
+                stream.writer.feed(&wire::message::Response::Health(self.health().into())).await?;
+                return Ok(stream.writer.finish().await?);
+            }
             Opening::Request(Request::Ledger) if is_member => {
                 return client_link::send_ledger(&mut stream, self.disk.reader()).await;
             }
@@ -297,6 +304,7 @@ impl MemberService {
         GroupResponse::Probed {
             now_ms: unix_now_ms(),
             moved_to: moved.map(|moved| moved.address),
+            disk: self.health.borrow().disk,
             reads_units: true,
             reads_participants: true,
             entry_level: ENTRY_LEVEL,
@@ -305,9 +313,11 @@ impl MemberService {
     }
 
     /// Returns whether a joining member's ledger is a prefix of the local one. It is not if that member has run
-    /// standalone since copying it.
+    /// standalone since copying it. One that ends among the expired entries will be replaced.
     async fn has_prefix(&self, ledger: TreeRoot) -> bool {
-        cosigning::root(self.disk.reader(), ledger.size).await == Some(ledger)
+        cosigning::compare(self.disk.reader(), ledger)
+            .await
+            .is_some_and(|found| found != cosigning::TreeComparison::Differs)
     }
 
     /// Adds a member that already has a copy of the ledger.
@@ -658,6 +668,10 @@ impl MemberGroup for MemberService {
 
     fn health(&self) -> Health {
         self.health.borrow().clone()
+    }
+
+    fn room(&self) -> &RoomGate {
+        &self.room
     }
 
     fn none_rejects_participants(&self) -> bool {

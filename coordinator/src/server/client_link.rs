@@ -134,7 +134,9 @@ pub(crate) async fn serve(
         let answer = task::boxed(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => {
-                    match handle_request(&mut stream, request, &connection, &long_streams, &shared).await {
+                    let handled =
+                        handle_request(&mut stream, request, &connection, &long_streams, &shared).await;
+                    match handled.map_err(|error| name_expiry(error, &shared)) {
                         Err(ClientRequestError::Refused(refusal)) => {
                             finish(&mut stream, &refusal.to_response(reads_codes)).await
                         }
@@ -167,6 +169,24 @@ pub(crate) async fn serve(
                 _ = async { stop.cancelled().await; watched.closed().await } => {}
             }
         }));
+    }
+}
+
+/// Makes sure that the client is told of an expiry, and not of an absent job or a broken stream.
+fn name_expiry(error: ClientRequestError, shared: &ServerContext) -> ClientRequestError {
+    match error {
+        ClientRequestError::Ledger(error)
+        | ClientRequestError::Certificate(CertificateError::Ledger(error))
+            if error.is_expiry() =>
+        {
+            RequestRefusal::Ledger(error).into()
+        }
+        ClientRequestError::Refused(RequestRefusal::UnknownJob(job)) => {
+            let expired = shared.group.as_ref().and_then(|group| group.health().expiry.expired);
+            let remark = expired.and_then(|expired| expired.remark_on_job(&job.to_string()));
+            remark.map_or(error, |remark| RequestRefusal::JobMayHaveExpired(remark).into())
+        }
+        error => error,
     }
 }
 
@@ -334,6 +354,7 @@ async fn handle_request(
             return followed;
         }
         Request::Propose { key, value, if_version } => {
+            shared.room.pace(value.len() as u64).await;
             agreed::propose(Proposal { key, value: Some(value), if_version }, requester, shared).await?
         }
         Request::Delete { key, if_version } => {
@@ -557,8 +578,12 @@ async fn submit(
     if submission.plan.is_screening() && !shared.admission.is_owner(origin.client) {
         return Err(RequestRefusal::OperatorScreening.into());
     }
+    shared.room.pace(job_bytes).await;
     submission.pieces = pieces::hold(&submission.plan, shared).await?;
     if let (Some(digest), Some(text)) = (submission.submitted.file, submission.file.clone()) {
+        // A job that is submitted again after a broken connection needs no room.
+        let is_stored = shared.ledger.files().store().is_held(&digest);
+        let _claim = if is_stored { None } else { Some(shared.claim_upload(text.len()).await?) };
         let files = shared.ledger.files().clone();
         // The file can be 256 MiB, so share the buffer instead of copying it.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));

@@ -36,6 +36,8 @@ impl Core {
         let is_on = self.state().setting(setting) == ON;
         let input = match *setting {
             ClusterSetting::Keep => return self.evict_if_full(),
+            // Each coordinator reads this one from its own ledger.
+            ClusterSetting::KeepLedger => return,
             ClusterSetting::Share(ref name) => {
                 Input::ShareSet { account: id_of(name.as_bytes()), share: queries::share(self.state(), name) }
             }
@@ -95,6 +97,11 @@ impl Core {
             let subject = if workers == 1 { "worker is" } else { "workers are" };
             let left = left_ms.map(|ms| format!(", {} left", format_estimate(ms))).unwrap_or_default();
             progress.waiting = Some(format!("{workers} {subject} busy with `{}`{left}", busy.name));
+        }
+        if let Some(no_room) =
+            self.room.obstacle(id).filter(|_| !progress.paused && !progress.state.is_over())
+        {
+            progress.waiting = Some(no_room.to_string());
         }
         Some(progress)
     }

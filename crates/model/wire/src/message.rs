@@ -547,7 +547,7 @@ pub struct Archived {
 }
 
 /// The entries that `coordinator ledger show` lists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntrySelection {
     pub job: Option<JobId>,
     /// The lowest position.

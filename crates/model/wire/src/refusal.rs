@@ -18,7 +18,7 @@ pub enum RefusalCode {
     NotFound,
     /// The job is still running.
     NotFinished,
-    /// The job's value or files were removed.
+    /// The job's value or files were removed, or the entries that the request needs have expired.
     Removed,
     /// The key has no agreed value.
     NoValue,
@@ -32,6 +32,8 @@ pub enum RefusalCode {
     NotOwner,
     /// The participant has left, has fallen silent, or never joined.
     ParticipantEnded,
+    /// The cluster has no room to store new work.
+    NoRoom,
     /// Any other cause. A code from a later version is read as this one.
     #[default]
     #[serde(other)]

@@ -44,6 +44,7 @@ impl Core {
         check_application(&application)?;
         self.check_followers_read_participants()?;
         self.check_room_for_participant(client)?;
+        self.room.gate.check()?;
         self.raise_floor_if_due();
         let subject = application.subject.clone();
         let mut shards = Vec::new();
