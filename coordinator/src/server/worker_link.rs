@@ -216,19 +216,25 @@ fn validate_bundle(
     worker: NodeId,
     bundle: BallotBundle,
 ) -> Result<Vec<BundleItem<AuthenticBallot>>, InvalidWorkerMessage> {
+    let are_printable = bundle
+        .domains()
+        .iter()
+        .flat_map(|domain| [&domain.operator, &domain.device, &domain.build])
+        .all(|name| is_printable_name(name));
     let ballots = bundle.open(worker)?;
+    if !are_printable {
+        return Err(InvalidWorkerMessage::Name);
+    }
+    // Most ballots of a job of checks have the same outcome as the one before.
+    let mut checked = None;
     for BundleItem { ballot, outcome, .. } in &ballots {
         let ballot = ballot.ballot();
-        let domain = &ballot.domain;
-        if ![&domain.operator, &domain.device, &domain.build].into_iter().all(|name| is_printable_name(name))
-        {
-            return Err(InvalidWorkerMessage::Name);
-        }
         let Some(bytes) = outcome else { continue };
         if bytes.len() > INLINE_OUTCOME_BYTES_MAX {
             return Err(InvalidWorkerMessage::LongOutcome { length_bytes: bytes.len() });
         }
-        if Outcome::digest_of_bytes(bytes) != ballot.digest {
+        let claim = (ballot.digest, bytes);
+        if checked.replace(claim) != Some(claim) && Outcome::digest_of_bytes(bytes) != ballot.digest {
             return Err(InvalidWorkerMessage::WrongDigest);
         }
     }

@@ -231,8 +231,8 @@ impl OutcomeStore {
         let task = label.task;
         let in_memory = matches!(location, OutcomeLocation::Memory(_));
         let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
-        let was_file =
-            index.by_task.get(&task).is_some_and(|entry| matches!(entry.location, OutcomeLocation::File));
+        let was_file = !index.files.is_empty()
+            && index.by_task.get(&task).is_some_and(|entry| matches!(entry.location, OutcomeLocation::File));
         if in_memory && was_file {
             self.remove_file(task);
         }

@@ -129,14 +129,19 @@ impl Timeline {
         vote: &dyn VoteFacts,
         now_ms: u64,
     ) {
-        // A worker that reconnects may get the same replica again.
-        self.interrupt(worker, replica, ReplicaState::Lost, now_ms);
-        let job = self.follow(replica.job, vote);
+        let Some(job) = self.jobs.get_mut(&replica.job) else {
+            self.follow(replica.job, vote);
+            return self.begin(worker, replica, place, formula, vote, now_ms);
+        };
         let task = job.tasks.entry(replica.index).or_insert_with(|| FollowedTask {
             amount: vote.amount(replica.job, replica.index),
             permille: 0,
             replicas: Vec::new(),
         });
+        // A worker that reconnects may get the same replica again.
+        if let Some(bar) = task.interrupt(worker, replica, ReplicaState::Lost, &mut job.counts, now_ms) {
+            self.workers.file(worker, bar, now_ms);
+        }
         let bar = ReplicaBar {
             job: Some(Arc::clone(&job.label)),
             task: replica.index,
@@ -155,16 +160,16 @@ impl Timeline {
         self.workers.advance(worker, amount, 0, now_ms);
     }
 
-    fn follow(&mut self, id: JobId, vote: &dyn VoteFacts) -> &mut FollowedJob {
-        let needs_colour = !self.jobs.contains_key(&id) && !vote.is_question(id);
-        let colour = needs_colour.then(|| self.next_colour());
-        self.jobs.entry(id).or_insert_with(|| FollowedJob {
+    fn follow(&mut self, id: JobId, vote: &dyn VoteFacts) {
+        let colour = (!vote.is_question(id)).then(|| self.next_colour());
+        let job = FollowedJob {
             label: Arc::new(TimelineJob { job: id, name: vote.job_name(id), colour }),
             tasks: BTreeMap::new(),
             counts: ReplicaCounts::default(),
             meters: RateMeters::default(),
             outvoted: BTreeSet::new(),
-        })
+        };
+        self.jobs.insert(id, job);
     }
 
     /// Hands the colours out in turn, and passes over those in use while another is free.
@@ -212,9 +217,8 @@ impl Timeline {
     pub fn interrupt(&mut self, worker: NodeId, replica: ReplicaId, state: ReplicaState, now_ms: u64) {
         let Some(job) = self.jobs.get_mut(&replica.job) else { return };
         let Some(task) = job.tasks.get_mut(&replica.index) else { return };
-        for mut running in task.replicas.extract_if(.., |each| each.runs(worker, replica)) {
-            running.end(state, &mut job.counts, now_ms);
-            self.workers.file(worker, running.bar, now_ms);
+        if let Some(bar) = task.interrupt(worker, replica, state, &mut job.counts, now_ms) {
+            self.workers.file(worker, bar, now_ms);
         }
     }
 
@@ -375,6 +379,21 @@ impl FollowedJob {
 }
 
 impl FollowedTask {
+    /// Ends a replica and returns its bar, if it is running.
+    fn interrupt(
+        &mut self,
+        worker: NodeId,
+        replica: ReplicaId,
+        state: ReplicaState,
+        counts: &mut ReplicaCounts,
+        now_ms: u64,
+    ) -> Option<ReplicaBar> {
+        let place = self.replicas.iter().position(|each| each.runs(worker, replica))?;
+        let mut running = self.replicas.remove(place);
+        running.end(state, counts, now_ms);
+        Some(running.bar)
+    }
+
     /// Raises the task's progress to that of the slowest replica in the faster majority, and returns the gain. One worker
     /// that runs ahead thus does not advance the job.
     fn advance(&mut self) -> u16 {

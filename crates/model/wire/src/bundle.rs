@@ -5,7 +5,8 @@
 //! forward each ballot with its own audit path. A bundle with a single ballot has that ballot's own
 //! signature. The root and the paths are not sent, because the receiver can compute them from the ballots.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
+use serde_bytes::Bytes;
 
 use crate::{
     audited::Audited,
@@ -14,6 +15,7 @@ use crate::{
     domain::FailureDomain,
     identity::{NodeId, SecretKey, Signature},
     limits::NAME_BYTES_MAX,
+    terse::{self, NumberedFields, Terse, TerseForm},
     unit::Unit,
 };
 
@@ -33,12 +35,13 @@ pub struct BundleItem<B> {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BallotBundle {
     domains: Vec<FailureDomain>,
+    #[serde(serialize_with = "terse::list")]
     ballots: Vec<PackedBallot>,
     signature: Signature,
 }
 
-/// A ballot without the fields that the whole bundle shares.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// A ballot without the fields that the whole bundle shares. New fields go at the end (`terse.rs`).
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 struct PackedBallot {
     replica: ReplicaId,
     digest: Digest,
@@ -48,8 +51,23 @@ struct PackedBallot {
     outcome: Option<Vec<u8>>,
     compute_us: u64,
     audit: Option<Audited>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     unit: Option<Unit>,
+}
+
+impl TerseForm for PackedBallot {
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { replica, digest, domain, outcome, compute_us, audit, unit } = self;
+        let mut fields = NumberedFields::begin(serializer, 5, &[audit.is_some(), unit.is_some()])?;
+        fields.required(&Terse(replica))?;
+        fields.required(digest)?;
+        fields.required(domain)?;
+        fields.required(&outcome.as_deref().map(Bytes::new))?;
+        fields.required(compute_us)?;
+        fields.optional(audit.as_ref())?;
+        fields.optional(unit.as_ref())?;
+        fields.end()
+    }
 }
 
 /// Why a bundle is invalid.

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    expiry::ExpiryStatus,
     disk::DiskFigures,
+    expiry::ExpiryStatus,
     generation::{ForkNotice, KeptEntries},
     status::format_estimate,
 };

@@ -42,6 +42,7 @@ pub mod peer;
 pub mod refusal;
 pub mod shards;
 pub mod status;
+mod terse;
 pub mod thousands;
 pub mod timeline;
 pub mod token;

@@ -12,7 +12,8 @@ mod history;
 
 use std::ops::Not;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
+use serde_bytes::Bytes;
 
 use crate::{
     agreed::{AgreedChange, AgreedValue, ChangeScope, Deletion},
@@ -36,6 +37,7 @@ use crate::{
     refusal::{Refusal, RefusalCode},
     shards::{PrefixRequest, ShardStatus},
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
+    terse::{self, NumberedFields, Terse, TerseForm},
     timeline::TimelineQuery,
     token::Credential,
     topology::CoreTopology,
@@ -209,11 +211,17 @@ pub struct RunStderr {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CoordinatorMessage {
     /// Assigns replicas to compute.
-    Lease(Vec<Lease>),
+    Lease(#[serde(serialize_with = "terse::list")] Vec<Lease>),
     /// These replicas are not needed, and the worker should stop computing them.
-    Cancel { replicas: Vec<ReplicaId> },
+    Cancel {
+        #[serde(serialize_with = "terse::list")]
+        replicas: Vec<ReplicaId>,
+    },
     /// The ballots of these replicas are recorded, so the worker need not resend them.
-    Counted { replicas: Vec<ReplicaId> },
+    Counted {
+        #[serde(serialize_with = "terse::list")]
+        replicas: Vec<ReplicaId>,
+    },
     /// Another digest was accepted. The worker fetches and checks the certificate and the outcome, replaces
     /// its own outcome and responds with [`WorkerMessage::Corrected`].
     Correct { replica: ReplicaId, accepted: Digest },
@@ -238,7 +246,7 @@ pub enum ScreeningOrder {
     Finish,
 }
 
-/// A time-limited right to run one replica.
+/// A time-limited right to run one replica. New fields go at the end (`terse.rs`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lease {
     pub replica: ReplicaId,
@@ -268,6 +276,38 @@ pub struct Lease {
     /// encoded place, and `formula` is then [`Formula::Audit`]. Sent only for tasks of version 9 of answers or later.
     #[serde(default, with = "serde_bytes", skip_serializing_if = "Option::is_none")]
     pub compare_at: Option<Vec<u8>>,
+}
+
+impl TerseForm for Lease {
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self {
+            replica,
+            engine,
+            formula,
+            lease_ms,
+            quorum,
+            audit,
+            witness,
+            task,
+            question,
+            cpu_suffices,
+            compare_at,
+        } = self;
+        let optional = [audit.is_some(), *question, *cpu_suffices, compare_at.is_some()];
+        let mut fields = NumberedFields::begin(serializer, 7, &optional)?;
+        fields.required(&Terse(replica))?;
+        fields.required(engine)?;
+        fields.required(formula)?;
+        fields.required(lease_ms)?;
+        fields.required(quorum)?;
+        fields.optional(audit.as_ref())?;
+        fields.required(witness)?;
+        fields.required(&task.as_deref().map(Bytes::new))?;
+        fields.optional(question.then_some(true))?;
+        fields.optional(cpu_suffices.then_some(true))?;
+        fields.optional(compare_at.as_deref().map(Bytes::new))?;
+        fields.end()
+    }
 }
 
 /// The outcome that an auditor must test. The auditor fetches the outcome and any witness from the

@@ -2,10 +2,18 @@
 
 use serde::{Deserialize, Serialize};
 use wire::{
+    ballot::ReplicaId,
     codec,
+    digest::Digest,
     domain::Engine,
+    formula::Formula,
+    identity::NodeId,
+    ids::{JobId, TaskId},
     limits::FRAME_BYTES_MAX,
-    message::{EngineIntroduction, Hello, Introduction, Welcome, WorkerIntroduction},
+    message::{
+        AuditOrder, CoordinatorMessage, EngineIntroduction, Hello, Introduction, Lease, Welcome,
+        WorkerIntroduction,
+    },
     refusal::RefusalCode,
     token::Credential,
     topology::CoreTopology,
@@ -134,4 +142,48 @@ fn a_refused_admission_is_read_with_and_without_its_code() {
     assert_eq!(codec::decode("welcome", &bytes, FRAME_BYTES_MAX), Ok(current(RefusalCode::Other)));
     let bytes = codec::encode_message(&current(RefusalCode::Forbidden));
     assert_eq!(codec::decode("welcome", &bytes, FRAME_BYTES_MAX), Ok(earlier));
+}
+
+#[test]
+fn a_lease_without_field_names_is_read_by_this_version_and_by_the_first() {
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct FirstLease {
+        replica: ReplicaId,
+        engine: Engine,
+        formula: Formula,
+        lease_ms: u64,
+        quorum: u32,
+        audit: Option<AuditOrder>,
+        witness: bool,
+        #[serde(with = "serde_bytes")]
+        task: Option<Vec<u8>>,
+    }
+    #[derive(Deserialize)]
+    enum FirstMessage {
+        Lease(Vec<FirstLease>),
+    }
+    for choices in 0..64 {
+        let has = |bit: u8| choices >> bit & 1 == 1;
+        let order = AuditOrder { outcome: Digest([5; 32]), prover: NodeId([6; 32]), formula: Formula::Audit };
+        let lease = Lease {
+            replica: ReplicaId { job: JobId([1; 16]), index: 2, task: TaskId(Digest([3; 32])), number: 4 },
+            engine: Engine::Cpu,
+            formula: Formula::Audit,
+            lease_ms: 7,
+            quorum: 8,
+            audit: has(0).then_some(order),
+            witness: has(1),
+            task: has(2).then(|| vec![9]),
+            question: has(3),
+            cpu_suffices: has(4),
+            compare_at: has(5).then(|| vec![10]),
+        };
+        let message = CoordinatorMessage::Lease(vec![lease.clone()]);
+        let bytes = codec::encode_message(&message);
+        assert!(bytes.len() + 50 < codec::encode_message(&lease).len());
+        assert_eq!(codec::decode("message", &bytes, FRAME_BYTES_MAX), Ok(message));
+        let FirstMessage::Lease(read) = rmp_serde::from_slice(&bytes).expect("a message");
+        let Lease { replica, engine, formula, lease_ms, quorum, audit, witness, task, .. } = lease;
+        assert_eq!(read, [FirstLease { replica, engine, formula, lease_ms, quorum, audit, witness, task }]);
+    }
 }
