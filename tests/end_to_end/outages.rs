@@ -58,6 +58,7 @@ fn a_survivor_answers_reads_as_stale_and_nothing_that_must_be_current() {
             "members",
             "peers",
             "warnings",
+            "disks",
         ] {
             let answer = get(&format!("/api/v1/{path}"));
             assert!(answer.status == 200 && answer.headers.contains("quorate-stale: "), "{path}: {answer:?}");

@@ -45,7 +45,7 @@ impl<'g> HttpParticipant<'g> {
     }
 
     /// Returns the participant's number, which stands for its first epoch.
-    fn join_world(&self, name: &str) -> u64 {
+    pub(crate) fn join_world(&self, name: &str) -> u64 {
         let place = self.join(&json!({ "prefix": "world/", "name": name, "ttl_ms": HOUR_MS }));
         place.json()["number"].as_u64().unwrap_or_else(|| panic!("{place:?}"))
     }
@@ -62,12 +62,12 @@ fn shards(cluster: &Cluster) -> Vec<Value> {
     serde_json::from_str(&succeeds(&cluster.run_client(&["shards", "world/", "--json"]))).expect("a list")
 }
 
-fn verify_ledger(cluster: &Cluster) {
+pub(crate) fn verify_ledger(cluster: &Cluster) {
     succeeds(&run(command("coordinator").args(["ledger", "verify", "--state-dir"]).arg(cluster.state_dir())));
 }
 
 #[track_caller]
-fn assert_refused(response: &GatewayResponse, code: &str, text: &str) {
+pub(crate) fn assert_refused(response: &GatewayResponse, code: &str, text: &str) {
     assert!(
         response.status >= 400 && response.json()["code"] == code && response.body.contains(text),
         "{response:?}"

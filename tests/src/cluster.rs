@@ -78,7 +78,12 @@ impl Cluster {
     /// If the coordinator does not start.
     #[must_use]
     pub fn start_with(flags: &[&str]) -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        Self::start_in(tempfile::tempdir().expect("a temporary folder"), flags)
+    }
+
+    /// Like [`Cluster::start_with`], in a folder that the test has prepared.
+    #[must_use]
+    pub fn start_in(folder: TempDir, flags: &[&str]) -> Self {
         let (coordinator, address) = serve(folder.path(), STATE, "127.0.0.1:0", flags);
         Self { folder, address, coordinator, workers: 0 }
     }

@@ -5,7 +5,12 @@ use std::process::ExitCode;
 
 use cli::byte_size::ByteSize;
 use record::state::RECENT_JOBS_MAX;
-use wire::{disk::DiskFigures, expiry::{ExpiredEntries, ExpiryStatus}, health::Health, status::ResultsUsage};
+use wire::{
+    disk::DiskFigures,
+    expiry::{ExpiredEntries, ExpiryStatus},
+    health::Health,
+    status::ResultsUsage,
+};
 
 use super::{members, session};
 use crate::{
@@ -74,7 +79,10 @@ fn print_expiry(expiry: &ExpiryStatus) {
         println!("the ledger keeps up to {}", ByteSize(limit_bytes));
     }
     if let Some(ExpiredEntries { base, until_ms, .. }) = expiry.expired {
-        println!("the ledger is complete since {} (position {base}); earlier entries have expired", ledger::time(until_ms));
+        println!(
+            "the ledger is complete since {} (position {base}); earlier entries have expired",
+            ledger::time(until_ms)
+        );
     }
 }
 

@@ -16,7 +16,6 @@ use record::{
     ledger::{Entry, Record, Submitted},
     segment::LedgerSegment,
 };
-use tokio::time::timeout;
 use tracing::{debug, warn};
 use transport::{Backoff, task};
 use wire::{
@@ -33,7 +32,7 @@ use crate::{
     },
 };
 
-/// How long the source may take to send the next segment.
+/// How long the source may send nothing. A whole segment takes longer on a thin link.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns whether a source cannot continue a copy, because the entries at its end have expired.
@@ -121,9 +120,7 @@ impl LedgerCopier {
             .follow_ledger(local, &self.disk.reader().awaited_outcomes().map_err(CommandError::coordinator)?)
             .await?;
         loop {
-            let segment = timeout(STALL_TIMEOUT, stream.next()).await;
-            let segment = segment
-                .map_err(|_| CommandError::Broken("the coordinator stopped sending its ledger".to_owned()))?;
+            let segment = stream.next_unless_stalled(STALL_TIMEOUT).await;
             if segment.as_ref().is_err_and(has_expired) {
                 self.replace(&client).await?;
                 break;

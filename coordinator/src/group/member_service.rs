@@ -252,9 +252,14 @@ impl MemberService {
             GroupRequest::Key => GroupResponse::Key(self.admission.key().seed()),
             _ if !is_member => GroupResponse::Refused("this request needs the key of the group".to_owned()),
             GroupRequest::Log { length_bytes } => {
-                let message = group::read_message(&mut stream.reader, length_bytes).await?;
-                match self.group() {
-                    Some(group) => group
+                let reader = &mut stream.reader;
+                let reading = self.group().map(|group| group.read_message(caller, reader, length_bytes));
+                let message = match reading {
+                    Some(reading) => Some(reading.await?),
+                    None => None,
+                };
+                match self.group().zip(message) {
+                    Some((group, message)) => group
                         .handle_message(caller, &message)
                         .await
                         .map_or_else(|error| refused(&error), GroupResponse::Log),

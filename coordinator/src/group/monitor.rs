@@ -17,7 +17,7 @@ use tokio::{
     task::JoinSet,
     time::{Instant, sleep, timeout},
 };
-use tracing::{debug, warn};
+use tracing::warn;
 use transport::task;
 use wire::{
     disk::DiskFigures,
@@ -44,6 +44,8 @@ const PERIOD: Duration = Duration::from_millis(500);
 const ARCHIVE_PERIOD: Duration = Duration::from_secs(2);
 const PAGE_COUNT_PERIOD: Duration = Duration::from_secs(1);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// A connection that sends this much during a probe carries more than heartbeats.
+const BUSY_BYTES_MIN: u64 = 8 * 1024;
 /// A member counts as away after its probes have failed for this long.
 const AWAY_AFTER: Duration = Duration::from_secs(2);
 
@@ -85,6 +87,8 @@ async fn probe_members(service: &MemberService) {
                 known_entries.insert(member.number, known);
                 failing_since.remove(&member.number);
                 clock_offsets_ms.extend(clock_offset_ms.map(|offset_ms| (member.address, offset_ms)));
+            } else if matches!(probed, ProbeResult::Delayed) {
+                failing_since.remove(&member.number);
             } else if failing_since.entry(member.number).or_insert_with(Instant::now).elapsed() >= AWAY_AFTER
             {
                 disks.remove(&member.number);
@@ -118,6 +122,8 @@ async fn probe_members(service: &MemberService) {
 
 enum ProbeResult {
     Unreachable,
+    /// The probe is queued behind data that the member is receiving.
+    Delayed,
     Reachable {
         clock_offset_ms: Option<i64>,
         known: KnownEntries,
@@ -130,6 +136,11 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     let Some(connection) = group.connection(member) else { return ProbeResult::Unreachable };
     let address = connection.announced_address(&address);
     let sent = Instant::now();
+    let before = connection.traffic();
+    let is_busy = || {
+        let after = connection.traffic();
+        after.sent_bytes >= before.sent_bytes + BUSY_BYTES_MIN && after.received_bytes > before.received_bytes
+    };
     let limit = PROBE_TIMEOUT + 2 * connection.round_trip_time();
     match timeout(limit, call(&connection, GroupRequest::Probe { member: group.member(), address })).await {
         Ok(Ok(GroupResponse::Probed {
@@ -160,6 +171,7 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
             tcp: None,
             disk: None,
         },
+        Err(_) if is_busy() => ProbeResult::Delayed,
         _ => ProbeResult::Unreachable,
     }
 }
@@ -204,13 +216,18 @@ async fn measure_disk(service: &MemberService, state_dir: &Path, reusable_bytes:
 async fn count_free_pages(service: &MemberService, reusable_bytes: &AtomicU64) {
     let ledger = LentLedger::of(service);
     let mut count = PageCount::default();
+    let mut has_failed = false;
     loop {
         sleep(PAGE_COUNT_PERIOD).await;
         let Some(disk) = service.health.borrow().disk else { continue };
         let Some(renewed) = ledger.read(move |ledger| count.renewed(ledger, disk)).await else { continue };
-        count = renewed
-            .inspect_err(|error| debug!(%error, "the free pages were not counted"))
-            .unwrap_or_default();
+        if let Err(error) = &renewed
+            && !has_failed
+        {
+            warn!(%error, "the ledger's free pages were not counted");
+        }
+        has_failed = renewed.is_err();
+        count = renewed.unwrap_or_default();
         reusable_bytes.store(count.reusable_bytes, Ordering::Relaxed);
     }
 }

@@ -127,7 +127,7 @@ impl ProposalTask {
 
     async fn propose_piece(&mut self, mut batch: LedgerBatch) -> Result<(), Arc<LedgerError>> {
         let base = self.pending.tree();
-        let proposal = self.pending.add(&mut batch)?;
+        let proposal = journal::packing::pack(self.pending.add(&mut batch)?);
         self.own.keep(ProposedBatch { change: proposal.clone(), base, batch });
         let reason = match self.group.propose(proposal).await {
             Ok(true) => return Ok(()),

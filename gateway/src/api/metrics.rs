@@ -231,7 +231,11 @@ pub(crate) fn health_text(health: &Health) -> String {
             health.disk.map(|disk| disk.reusable_bytes),
         ),
         ("ledger_limit_bytes", "Beyond this size, the oldest entries expire.", health.expiry.limit_bytes),
-        ("ledger_expired_until_seconds", "Unix time up to which entries have expired.", health.expiry.expired.map(|expired| expired.until_ms / 1000)),
+        (
+            "ledger_expired_until_seconds",
+            "Unix time up to which entries have expired.",
+            health.expiry.expired.map(|expired| expired.until_ms / 1000),
+        ),
         (
             "work_refused",
             "Whether new work is refused for lack of room.",

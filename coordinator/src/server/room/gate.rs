@@ -7,7 +7,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use cli::byte_size::ByteSize;
 use tokio::sync::watch;
-use wire::{disk::{DISK_REMEDY, DiskFigures}, expiry::LIMIT_REMEDY};
+use wire::{
+    disk::{DISK_REMEDY, DiskFigures},
+    expiry::LIMIT_REMEDY,
+};
 
 /// After this many measurements, admitted bytes show in the figures of every member.
 const UNSEEN_MEASUREMENTS: usize = 4;

@@ -6,7 +6,12 @@ use tokio::time::Instant;
 use transport::{Backoff, Connection, member_proof::ProvingEnd};
 use wire::group::{GroupResponse, MemberGreeting};
 
-use crate::{Group, GroupError, links::is_credible, seat::UNKNOWN_RUN, view::Originality};
+use crate::{
+    Group, GroupError, ViewWatch,
+    links::{MemberConnections, is_credible},
+    seat::UNKNOWN_RUN,
+    view::Originality,
+};
 
 /// How long a message waits for the local member's own call to its sender, which may have just started.
 const SEAT_TIMEOUT: Duration = Duration::from_millis(300);
@@ -49,6 +54,12 @@ impl GroupCaller {
         self.greeted
             .get()
             .map_or(Some(UNKNOWN_RUN), |greeted| (greeted.member == member).then_some(greeted.run))
+    }
+
+    pub(crate) fn leads(&self, views: &ViewWatch, links: &MemberConnections) -> bool {
+        let Some(leader) = views.now().leader else { return false };
+        let holder = links.book().seats.get(&leader).and_then(|seat| seat.holder);
+        holder.is_some() && holder == self.run_as(leader)
     }
 }
 
@@ -94,9 +105,7 @@ impl Group {
     /// Returns whether `caller` holds the seat of the leader.
     #[must_use]
     pub fn is_leader(&self, caller: &GroupCaller) -> bool {
-        let Some(leader) = self.views().now().leader else { return false };
-        let holder = self.links.book().seats.get(&leader).and_then(|seat| seat.holder);
-        holder.is_some() && holder == caller.run_as(leader)
+        caller.leads(&self.views(), &self.links)
     }
 
     /// Checks that a Raft message which names `sender` comes from that member.

@@ -38,6 +38,11 @@ pub trait VoterLinks: Send + Sync {
     /// Returns the longest round trip to a voter.
     fn round_trip(&self) -> Duration;
 
+    /// Returns whether more of an unfinished append has arrived from the leader since the last call.
+    fn has_append_advanced(&self) -> bool {
+        false
+    }
+
     fn may_lead(&self) -> bool;
 }
 
@@ -141,6 +146,11 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
                     self.lost_term.send_if_modified(|term| term.take().is_some());
                 }
                 last = renewal;
+            }
+            if links.has_append_advanced() {
+                waited = WaitedTimes::default();
+                *self.expired.lock().unwrap_or_else(PoisonError::into_inner) = None;
+                self.lost_term.send_if_modified(|term| term.take().is_some());
             }
             pause = delays.election_timeout().saturating_sub(waited.since_renewal).min(TICK);
             if !pause.is_zero() {

@@ -1,6 +1,6 @@
 //! Connects the election timer to a member's connections, and offers its measurements to other timeouts.
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering, time::Duration};
 
 use transport::task::BoxFuture;
 
@@ -17,6 +17,10 @@ impl VoterLinks for Group {
         let members = self.views().now().members;
         let voters = members.iter().filter(|member| member.votes && member.number != self.member);
         voters.filter_map(|voter| Some(self.connection(voter)?.round_trip_time())).max().unwrap_or_default()
+    }
+
+    fn has_append_advanced(&self) -> bool {
+        self.has_append_advanced.swap(false, Ordering::Relaxed)
     }
 
     fn may_lead(&self) -> bool {

@@ -30,6 +30,7 @@
 //! | `copies.rs` | stops a clone of a member |
 //! | `moves.rs` | takes hints, and reports who has moved |
 //! | `network.rs` | sends and serves Raft's messages |
+//! | `receiving.rs` | reads a message, however slowly it arrives |
 //! | `view.rs` | reports the members and the leader |
 #![forbid(unsafe_code)]
 
@@ -47,6 +48,7 @@ mod machine;
 mod mark;
 mod moves;
 mod network;
+mod receiving;
 mod runtime;
 mod search;
 mod seat;
@@ -61,7 +63,7 @@ mod view;
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
-    sync::Arc,
+    sync::{Arc, atomic::AtomicBool},
 };
 
 use bytes::Bytes;
@@ -83,7 +85,7 @@ use wire::identity::SecretKey;
 pub use callers::GroupCaller;
 pub use commit_throttle::CommitThrottle;
 pub use election_timer::{CandidateRank, ElectionTimer, VoterLinks, VoterStance};
-pub use network::{is_contiguous, read_message};
+pub use network::is_contiguous;
 pub use stored_members::stored_members;
 pub use timeouts::{ELECTION_MS, HEARTBEAT_MS, RecentStalls};
 pub use unsynced::{LogWrite, Unsynced};
@@ -229,6 +231,8 @@ pub struct Group {
     proposals: Arc<RwLock<()>>,
     /// When a leader's last message arrived.
     leader_contact: watch::Sender<Instant>,
+    /// Whether more of an unfinished append has arrived since the election timer last asked.
+    has_append_advanced: Arc<AtomicBool>,
     read_rounds: Arc<shared_rounds::SharedRounds<Result<(), GroupError>>>,
     address: String,
 }
@@ -288,6 +292,7 @@ impl Group {
                 member,
                 proposals: Arc::default(),
                 leader_contact: watch::Sender::new(Instant::now()),
+                has_append_advanced: Arc::default(),
                 read_rounds: Arc::new(shared_rounds::SharedRounds::new()),
                 address,
             };

@@ -1,8 +1,14 @@
 //! Sends Raft's requests to members, and serves the requests that members send.
 
-use std::{future::Future, time::Duration};
+use std::{
+    borrow::Cow,
+    future::Future,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 
 use bytes::Bytes;
+use journal::packing;
 use openraft::{
     Entry, EntryPayload, LogId, RaftLogId, RaftNetwork, RaftNetworkFactory, RaftTypeConfig, Snapshot,
     SnapshotMeta, Vote,
@@ -11,33 +17,26 @@ use openraft::{
     raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
 };
 use serde::{Deserialize, Serialize};
-use tokio::{
-    task::JoinHandle,
-    time::{Instant, timeout},
-};
-use transport::{Connection, FrameError, Opening, StreamError};
+use tokio::time::{Instant, sleep, timeout};
+use transport::{Connection, FrameError, Opening, Stream, StreamError, task::BoxFuture};
 use wire::{
     codec,
     group::{GroupRequest, GroupResponse},
 };
 
 use crate::{
-    CandidateRank, CommitThrottle, Group, GroupError, Member, MemberAddress, Position, RecentStalls, Types,
-    Unsynced, VoterStance,
+    CandidateRank, CommitThrottle, Group, GroupError, HEARTBEAT_MS, Member, MemberAddress, Position,
+    RaftProposal, RecentStalls, Types, Unsynced, VoterStance,
     callers::{GroupCaller, SenderRole},
     learner_pace::LearnerPace,
     links::MemberConnections,
     machine::record_pending_snapshot,
 };
 
-/// The size limit of a message, which holds several proposals or a single large one.
-const MESSAGE_BYTES_MAX: u64 = 1024 * 1024 * 1024;
-/// An append of up to this size is expected to arrive within its timeout.
-const SMALL_APPEND_BYTES: usize = 64 * 1024;
 /// Room for the header of a request or of an entry, so that encoding an append copies it only once.
 const HEADER_BYTES: usize = 128;
-/// How long the transfer of a message may stall.
-const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// After a member has refused packed changes, it gets plain ones for this long. It may be upgraded meanwhile.
+const PLAIN_PERIOD: Duration = Duration::from_mins(1);
 /// The delay before retrying an unreachable member.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
@@ -64,6 +63,8 @@ enum RaftRequest {
     /// The poll of versions up to `fec40a2`.
     PreVote,
     Poll,
+    /// An append with [packed](packing) changes. Versions up to `7cd7bf7` refuse it, and then get plain ones.
+    PackedAppend(AppendEntriesRequest<Types>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -128,7 +129,7 @@ impl RaftNetworkFactory<Types> for RaftClientFactory {
         let route = MemberRoute { links: self.links.clone(), to, address: address.clone() };
         RaftClient {
             throttle: CommitThrottle::of(self.unsynced.clone()),
-            sender: AppendSender { route, in_flight: None },
+            sender: AppendSender { route, in_flight: None, packing_refused_at: None },
             pace: self.pace.clone(),
             stalls: self.stalls.clone(),
         }
@@ -146,8 +147,8 @@ pub(crate) struct RaftClient {
 /// Sends appends to one member.
 struct AppendSender {
     route: MemberRoute,
-    /// The large append in flight, if any.
-    in_flight: Option<LongAppend>,
+    in_flight: Option<AppendInFlight>,
+    packing_refused_at: Option<Instant>,
 }
 
 #[derive(Clone)]
@@ -157,60 +158,87 @@ struct MemberRoute {
     address: MemberAddress,
 }
 
-/// An append that may outlast its timeout. The transfer continues while Raft retries the request.
-struct LongAppend {
-    /// Identifies the request by its vote, its previous log id and its last log id.
-    key: (Vote<u64>, [Option<LogId<u64>>; 2]),
-    response: JoinHandle<Result<RaftResponse, RaftCallError>>,
+type AppendResult = Result<AppendEntriesResponse<u64>, RaftCallError>;
+
+/// An append with entries. On a thin link it outlasts any timeout, so Raft's retries wait for it and send no copy.
+struct AppendInFlight {
+    vote: Vote<u64>,
+    previous: Option<LogId<u64>>,
+    last: LogId<u64>,
+    is_packed: bool,
+    /// The mutex is never locked. It makes the future `Sync`, as openraft demands.
+    response: Mutex<BoxFuture<'static, AppendResult>>,
 }
 
-impl Drop for LongAppend {
-    fn drop(&mut self) {
-        self.response.abort();
+impl AppendInFlight {
+    /// Returns whether `request` begins with the same entries. A retry may have gained further ones.
+    fn is_repeated_by(&self, request: &AppendEntriesRequest<Types>) -> bool {
+        self.vote == request.vote
+            && self.previous == request.prev_log_id
+            && request.entries.iter().any(|entry| entry.log_id == self.last)
     }
 }
 
 impl AppendSender {
-    async fn append(
-        &mut self,
-        request: AppendEntriesRequest<Types>,
-    ) -> Result<AppendEntriesResponse<u64>, RaftRpcError> {
-        let response = if is_long(&request) {
-            self.append_long(request).await
-        } else {
-            self.route.call(RaftRequest::Append(request)).await
+    /// Cancel-safe: the next call with the same entries continues their transfer.
+    async fn append(&mut self, request: AppendEntriesRequest<Types>) -> AppendResult {
+        let Some(last) = request.entries.last().map(|entry| entry.log_id) else {
+            return self.route.append(RaftRequest::Append(request)).await;
         };
-        match response {
-            Ok(RaftResponse::Append(response)) => Ok(response),
-            Ok(_) => Err(NetworkError::new(&RaftCallError::Mismatched).into()),
-            Err(error) => Err(Unreachable::new(&error).into()),
+        let in_flight = match self.in_flight.take() {
+            Some(in_flight) if in_flight.is_repeated_by(&request) => in_flight,
+            _ => self.begin(request, last)?,
+        };
+        let in_flight = self.in_flight.insert(in_flight);
+        let response = match in_flight.response.get_mut().unwrap_or_else(PoisonError::into_inner).await {
+            Ok(AppendEntriesResponse::Success) if in_flight.last != last => {
+                Ok(AppendEntriesResponse::PartialSuccess(Some(in_flight.last)))
+            }
+            response => response,
+        };
+        if in_flight.is_packed && matches!(response, Err(RaftCallError::Refused(_))) {
+            self.packing_refused_at = Some(Instant::now());
         }
+        self.in_flight = None;
+        response
     }
 
-    /// Starts a large append, or waits for the same one if it is already in flight. Sends a heartbeat
-    /// alongside it, so that the follower does not start an election.
-    async fn append_long(
-        &mut self,
-        request: AppendEntriesRequest<Types>,
-    ) -> Result<RaftResponse, RaftCallError> {
-        let last = request.entries.last().map(|entry| entry.log_id);
-        let key = (request.vote, [request.prev_log_id, last]);
-        let heartbeat = AppendEntriesRequest { entries: Vec::new(), ..request.clone() };
-        if self.in_flight.as_ref().is_none_or(|in_flight| in_flight.key != key) {
-            let route = self.route.clone();
-            let response = tokio::spawn(async move { route.call(RaftRequest::Append(request)).await });
-            self.in_flight = Some(LongAppend { key, response });
+    fn begin(
+        &self,
+        mut request: AppendEntriesRequest<Types>,
+        last: LogId<u64>,
+    ) -> Result<AppendInFlight, RaftCallError> {
+        if self.packing_refused_at.is_some_and(|at| at.elapsed() < PLAIN_PERIOD) {
+            unpack_changes(&mut request)?;
         }
-        let Some(in_flight) = &mut self.in_flight else { return Err(RaftCallError::Mismatched) };
-        let response = tokio::select! {
-            response = &mut in_flight.response => response,
-            heartbeat_response = self.route.call(RaftRequest::Append(heartbeat)) => match heartbeat_response {
-                Ok(RaftResponse::Append(AppendEntriesResponse::Success)) => (&mut in_flight.response).await,
-                other => return other,
-            },
-        };
-        self.in_flight = None;
-        response.unwrap_or_else(|_| Err(RaftCallError::Refused("the append was aborted".to_owned())))
+        let is_packed = has_packed_change(&request);
+        let AppendEntriesRequest { vote, prev_log_id, leader_commit, .. } = request;
+        let heartbeat = AppendEntriesRequest { vote, prev_log_id, leader_commit, entries: Vec::new() };
+        let request =
+            if is_packed { RaftRequest::PackedAppend(request) } else { RaftRequest::Append(request) };
+        let route = self.route.clone();
+        let response = Box::pin(async move {
+            tokio::select! {
+                biased;
+                response = route.append(request) => response,
+                objection = route.beat_until_objection(heartbeat) => objection,
+            }
+        });
+        Ok(AppendInFlight { vote, previous: prev_log_id, last, is_packed, response: Mutex::new(response) })
+    }
+}
+
+/// A request's stream. Dropping it takes back a long message that is not answered yet, which QUIC would otherwise deliver.
+struct SentRequest {
+    stream: Stream,
+    is_taken_back: bool,
+}
+
+impl Drop for SentRequest {
+    fn drop(&mut self) {
+        if self.is_taken_back {
+            self.stream.writer.reset();
+        }
     }
 }
 
@@ -218,6 +246,24 @@ impl MemberRoute {
     /// Returns `None` while the member is not connected.
     fn round_trip(&self) -> Option<Duration> {
         self.links.watch(self.to, &self.address.0).borrow().as_ref().map(Connection::round_trip_time)
+    }
+
+    async fn append(&self, request: RaftRequest) -> AppendResult {
+        match self.call(request).await? {
+            RaftResponse::Append(response) => Ok(response),
+            _ => Err(RaftCallError::Mismatched),
+        }
+    }
+
+    /// Sends heartbeats beside an append, because Raft sends none before the response.
+    async fn beat_until_objection(&self, heartbeat: AppendEntriesRequest<Types>) -> AppendResult {
+        loop {
+            sleep(Duration::from_millis(HEARTBEAT_MS)).await;
+            let response = self.append(RaftRequest::Append(heartbeat.clone())).await?;
+            if !response.is_success() {
+                return Ok(response);
+            }
+        }
     }
 
     /// Waits for a connection and sends the request. The caller must apply a timeout.
@@ -236,15 +282,18 @@ impl MemberRoute {
         payload: RaftRequest,
     ) -> Result<RaftResponse, RaftCallError> {
         let capacity_bytes = match &payload {
-            RaftRequest::Append(request) => {
+            RaftRequest::Append(request) | RaftRequest::PackedAppend(request) => {
                 proposal_bytes(request) + HEADER_BYTES * (1 + request.entries.len())
             }
             _ => HEADER_BYTES,
         };
         let message = codec::encode_with_capacity(&RaftEnvelope { to, request: payload }, capacity_bytes);
         let opening = Opening::Group(GroupRequest::Log { length_bytes: message.len() as u64 });
-        let mut stream = connection.send_request(&opening, vec![Bytes::from(message)]).await?;
-        match stream.reader.require::<GroupResponse>().await? {
+        let stream = connection.send_request(&opening, vec![Bytes::from(message)]).await?;
+        let mut sent = SentRequest { stream, is_taken_back: opening.is_long_raft_message() };
+        let response = sent.stream.reader.require::<GroupResponse>().await?;
+        sent.is_taken_back = false;
+        match response {
             GroupResponse::Log(response) => {
                 let response = codec::decode("answer", &response, response.len());
                 Ok(response.map_err(FrameError::from)?)
@@ -289,9 +338,20 @@ pub fn is_contiguous<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bo
     request.entries.first().is_none_or(|first| first.get_log_id().index == next)
 }
 
-/// Returns whether an append may take longer than its timeout to transfer.
-fn is_long(request: &AppendEntriesRequest<Types>) -> bool {
-    proposal_bytes(request) > SMALL_APPEND_BYTES
+fn has_packed_change(request: &AppendEntriesRequest<Types>) -> bool {
+    let is_packed = |entry: &Entry<Types>| matches!(&entry.payload, EntryPayload::Normal(change) if packing::is_packed(&change.0));
+    request.entries.iter().any(is_packed)
+}
+
+fn unpack_changes(request: &mut AppendEntriesRequest<Types>) -> Result<(), FrameError> {
+    for entry in &mut request.entries {
+        if let EntryPayload::Normal(change) = &mut entry.payload
+            && let Cow::Owned(plain) = packing::unpack(&change.0)?
+        {
+            *change = RaftProposal(Arc::new(plain.into()));
+        }
+    }
+    Ok(())
 }
 
 fn proposal_bytes(request: &AppendEntriesRequest<Types>) -> usize {
@@ -318,8 +378,9 @@ impl RaftNetwork<Types> for RaftClient {
         let entries = request.entries.len() as u64;
         let round_trip = sender.route.round_trip();
         let limit = stalls.with_round_trip(round_trip.unwrap_or_default()).append_timeout();
-        let response =
-            timeout(limit, throttle.append(request, async |request| sender.append(request).await)).await;
+        let send =
+            async |request| Ok(sender.append(request).await.map_err(|error| Unreachable::new(&error))?);
+        let response = timeout(limit, throttle.append(request, send)).await;
         let response = response.map_err(|_| NetworkError::new(&RaftCallError::TimedOut))??;
         if let Some(round_trip) = round_trip {
             stalls.record(sent_at.elapsed().saturating_sub(round_trip));
@@ -385,6 +446,7 @@ pub(crate) async fn handle_message(
     }
     let sender = match &payload {
         RaftRequest::Append(AppendEntriesRequest { vote, .. })
+        | RaftRequest::PackedAppend(AppendEntriesRequest { vote, .. })
         | RaftRequest::InstallSnapshot { vote, .. } => Some((vote, SenderRole::Leader)),
         RaftRequest::Vote(request) => Some((&request.vote, SenderRole::Candidate)),
         RaftRequest::PreVote | RaftRequest::Poll => None,
@@ -393,7 +455,7 @@ pub(crate) async fn handle_message(
         group.check_sender(caller, vote.leader_id().voted_for(), role).await?;
     }
     let response = match payload {
-        RaftRequest::Append(request) => {
+        RaftRequest::Append(request) | RaftRequest::PackedAppend(request) => {
             group.leader_contact.send_replace(Instant::now());
             RaftResponse::Append(raft.append_entries(request).await.map_err(|error| stopped(&error))?)
         }
@@ -413,15 +475,4 @@ pub(crate) async fn handle_message(
         }
     };
     Ok(codec::encode(&response))
-}
-
-/// Reads the encoded Raft message that follows a member's request header.
-///
-/// # Errors
-/// Fails if the message stalls or exceeds the size limit.
-pub async fn read_message(
-    reader: &mut transport::FrameReader,
-    length_bytes: u64,
-) -> Result<Vec<u8>, FrameError> {
-    reader.exact_bytes(length_bytes, MESSAGE_BYTES_MAX, STALL_TIMEOUT).await
 }

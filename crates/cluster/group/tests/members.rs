@@ -197,7 +197,8 @@ impl LoopbackMember {
                                 // This is the control stream, which must stay open.
                                 _ => return std::future::pending().await,
                             };
-                            let message = group::read_message(&mut stream.reader, length_bytes)
+                            let message = local
+                                .read_message(&caller, &mut stream.reader, length_bytes)
                                 .await
                                 .expect("a message");
                             let response = match local.handle_message(&caller, &message).await {

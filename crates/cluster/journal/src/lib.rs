@@ -9,6 +9,7 @@
 mod contents;
 mod direct;
 mod file;
+pub mod packing;
 
 use std::{
     io,

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-use journal::{Journal, JournalContents, JournalOp, Payload, Recovered};
+use journal::{Journal, JournalContents, JournalOp, Payload, Recovered, packing};
 use redb::StorageBackend;
 
 const BLOCK: usize = 4096;
@@ -195,5 +195,26 @@ fn checkpoints_bound_the_file_and_only_a_members_journal_outlives_a_stop() {
         assert!(disk.image().cached.len() <= 8 * 1024 * 1024);
         journal.close();
         assert_eq!(disk.open().with_contents(JournalContents::last), member.map(|_| (1, 99)));
+    }
+}
+
+#[test]
+fn a_packed_change_unpacks_to_its_bytes_and_a_damaged_one_to_at_most_eight_times_its_length() {
+    let mut noise = vec![0; 10_000];
+    blake3::Hasher::new().finalize_xof().fill(&mut noise);
+    for plain in [vec![7; 100], noise.clone()] {
+        assert_eq!(packing::pack(plain.clone()), plain);
+        assert_eq!(packing::unpack(&plain).expect("it is plain"), plain);
+    }
+    for plain in [vec![7; 10_001], noise[..2000].repeat(5)] {
+        let packed = packing::pack(plain.clone());
+        assert!(packed.len() < plain.len() / 4);
+        assert_eq!(packing::unpack(&packed).expect("it is sound"), plain);
+        assert!(packing::unpack(&packed[..packed.len() - 1]).is_err());
+        for at in 0..packed.len() {
+            let mut damaged = packed.clone();
+            damaged[at] ^= 0x55;
+            assert!(packing::unpack(&damaged).map_or(0, |plain| plain.len()) <= 8 * packed.len());
+        }
     }
 }

@@ -77,8 +77,9 @@ pub fn decode_next(
     change: &[u8],
     tree: &mut TreeRoot,
 ) -> Result<Option<(LedgerBatch, Option<SignedHead>)>, ChangeError> {
+    let change = journal::packing::unpack(change)?;
     let EncodedBatch::<ByteBuf> { base, entries, outcomes, forget, expected_root, head } =
-        codec::decode("change", change, change.len())?;
+        codec::decode("change", &change, change.len())?;
     if base.size > tree.size {
         return Err(ChangeError::Gap { follows: base.size, ends: tree.size });
     }

@@ -1,7 +1,7 @@
 //! Defines bidirectional streams and the opening frame that states each stream's purpose.
 //!
-//! Small messages take priority over bulk data: Raft messages first, then the control stream, then other
-//! requests, then blobs.
+//! Small messages take priority over bulk data: the short messages between members first, then long appends, then the
+//! control stream, then other requests, then blobs.
 
 use std::time::Duration;
 
@@ -13,6 +13,9 @@ use wire::{
 };
 
 use crate::frame::{FrameError, FrameReader, FrameWriter};
+
+/// A longer Raft message has entries, and needs several packets.
+const SHORT_RAFT_BYTES_MAX: u64 = 1024;
 
 /// The first frame of every stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,12 +32,18 @@ pub enum Opening {
 }
 
 impl Opening {
+    #[must_use]
+    pub fn is_long_raft_message(&self) -> bool {
+        matches!(self, Self::Group(GroupRequest::Log { length_bytes }) if *length_bytes > SHORT_RAFT_BYTES_MAX)
+    }
+
     fn priority(&self) -> i32 {
         match self {
-            Self::Control(_) => 2,
-            Self::Group(GroupRequest::Log { .. }) => 3,
-            Self::Request(_) | Self::Group(_) => 1,
             Self::Blob(_) => 0,
+            Self::Request(_) | Self::Group(GroupRequest::Files) => 1,
+            Self::Control(_) => 2,
+            Self::Group(_) if self.is_long_raft_message() => 3,
+            Self::Group(_) => 4,
         }
     }
 }

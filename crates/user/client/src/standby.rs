@@ -1,7 +1,10 @@
 //! Streams a coordinator's ledger, to keep a standby's copy up to date.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use record::segment::{LedgerSegment, SEGMENT_BYTES_MAX};
+use tokio::time::timeout;
 use transport::Stream;
 use wire::{
     codec,
@@ -50,8 +53,17 @@ impl LedgerStream {
     /// # Errors
     /// If the connection breaks, or the coordinator's ledger does not extend the copy.
     pub async fn next(&mut self) -> Result<LedgerSegment, CommandError> {
+        self.next_unless_stalled(Duration::MAX).await
+    }
+
+    /// Like [`LedgerStream::next`], but gives up once nothing has arrived for `stall`.
+    ///
+    /// # Errors
+    /// Also if the coordinator stalls.
+    pub async fn next_unless_stalled(&mut self, stall: Duration) -> Result<LedgerSegment, CommandError> {
         let Self { stream, is_answered } = self;
-        let response = match stream.reader.next().await? {
+        let stalled = |_| CommandError::Broken("the coordinator stopped sending its ledger".to_owned());
+        let response = match timeout(stall, stream.reader.next()).await.map_err(stalled)?? {
             Some(response) => response,
             None if *is_answered => return Err(CommandError::Broken("the stream ended".to_owned())),
             None => return Err(history::unknown_request()),
@@ -59,8 +71,10 @@ impl LedgerStream {
         *is_answered = true;
         match accepted(response)? {
             Response::Stretch { length_bytes } => {
-                let bytes =
-                    stream.reader.exact_bytes(length_bytes, SEGMENT_BYTES_MAX, RESPONSE_TIMEOUT).await?;
+                let bytes = stream
+                    .reader
+                    .exact_bytes(length_bytes, SEGMENT_BYTES_MAX, stall.min(RESPONSE_TIMEOUT))
+                    .await?;
                 let segment = codec::decode("ledger segment", &bytes, bytes.len());
                 segment.map_err(|error| CommandError::Broken(error.to_string()))
             }

@@ -340,3 +340,19 @@ fn jobs_are_found_by_name_also_after_an_older_version_has_appended() {
     submit(3);
     assert_eq!(find("sum"), named(3));
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn rewriting_a_database_after_a_doubtful_sync_fills_none_of_its_holes() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let key = wire::identity::SecretKey::from_seed(&[1; 32]);
+    let open = || Ledger::open(folder.path(), &key, ledger::Durability::Synced).expect("it opens");
+    drop(open());
+    let path = folder.path().join(ledger::DATABASE_FILE);
+    let file = std::fs::File::options().write(true).open(&path).expect("it is there");
+    // A crash leaves such a hole if redb has just extended the file. Without the mark, the last sync is in doubt.
+    file.set_len(file.metadata().expect("a length").len() + (8 << 20)).expect("it grows");
+    std::fs::remove_file(folder.path().join(ledger::HEAD_FILE)).expect("it is there");
+    let _ledger = open();
+    assert!(ledger::occupied_bytes(&path) < 1 << 20);
+}
