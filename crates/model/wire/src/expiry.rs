@@ -41,6 +41,7 @@ impl ExpiredEntries {
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum LimitPressure {
+    /// The ledger has no limit, or enough of its entries can expire.
     #[default]
     None,
     /// The entries that cannot expire take most of the limit.
