@@ -119,7 +119,7 @@ pub enum CoordinatorCommand {
     /// When the job ends, the command writes its results as `submit` does.
     #[command(after_help = examples::WATCH)]
     Watch(WatchArgs),
-    /// Write the results of a finished job
+    /// Write the results of a finished job, or the bound of a search
     #[command(after_help = examples::RESULT)]
     Result(ResultArgs),
     /// Open the cluster's web page in the browser

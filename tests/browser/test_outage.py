@@ -30,6 +30,7 @@ class Outage(unittest.TestCase):
         browser.wait(says("#outage-cause", "The majority is lost, so nothing is decided; missing: 127.0.0.1:"))
         self.assertNotIn(survivor, browser.text("#outage-cause"))
         self.assertRegex(browser.text("#outage-source"), f"last state of {survivor}, whose newest entry is .* old")
+        self.assertIn("docs/operate/recovery.md", browser.text("#outage-source"))
         browser.reload()
         browser.wait(says("#members", "waits"))
         self.assertNotRegex(browser.text("#members"), "leads|follows")

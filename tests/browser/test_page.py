@@ -172,7 +172,8 @@ class Page(unittest.TestCase):
         self.assertEqual(accepted, self.browser.text("#value mark"))
         self.assertRegex(outvoted, rf"^(?!{accepted})\d$")
         self.browser.click("#home")
-        self.browser.wait(says("#attention", "pi-digits was disputed; outvoted: mallory"))
+        self.browser.wait(says("#attention", "Worker mallory was outvoted once; see pi-digits"))
+        self.assertEqual(self.browser.text("#attention").count("mallory"), 1, "one liar is one alarm")
         self.assert_accessible()
 
     def test_a_lie_in_a_question_is_never_below_good_news(self) -> None:
@@ -190,8 +191,7 @@ class Page(unittest.TestCase):
         # Questions are not among the jobs, so only the worker's record tells of this one.
         self.browser.reload()
         self.browser.wait(says("#workers .bad", "idle, outvoted once"))
-        # The core that computed the answer is named before it, where threads are pinned.
-        self.assertEqual(self.browser.text("#attention li:last-child"), f"Worker {LONG_NAME} was outvoted once")
+        self.assertEqual(self.browser.text("#attention"), f"Worker {LONG_NAME} was outvoted once")
         self.assertEqual(self.browser.run("return document.querySelectorAll('#workers .bad').length"), 1)
         self.assert_fits()
         self.browser.size(*PHONE)

@@ -49,6 +49,44 @@ class Work(ViewTest):
         """Loads a view by its address. Its stream reaches back as far as it can, because a busy machine takes minutes."""
         self.browser.open(f"{self.cluster.page.split('/#')[0]}{path}?seconds=600")
 
+    def test_an_endless_search_leads_with_its_bound_and_its_pause_is_no_alarm(self) -> None:
+        browser = self.browser
+        (self.folder / "lines.txt").write_text("first(n in 1..: n^2 == 2)")
+        self.cluster.worker("ada", "--misbehave", "slow=200ms")
+        self.submit(f"{SEARCH}[policy]\ntolerate = 0\n")
+        browser.wait(says("#jobs", "settled up to n = "))
+        self.cluster.client("pause", "search")
+        browser.wait(says("#jobs", "paused"))
+        self.assertNotIn("waiting", browser.text("#attention"))
+        self.assertNotIn("%", browser.text("#jobs"))
+        self.visit("/jobs/search")
+        browser.wait(says("#verdict", "settled up to n = "))
+        browser.wait(says("#job-strip .legend", "settled"))
+        self.assertNotIn("%", browser.text("#job-strip") + browser.text("#job-times"))
+        self.assert_usable()
+        link = "document.querySelector('#interim-certificate')"
+        self.assertEqual(browser.run(f"return fetch({link}.href).then(async (file) => (await file.text()).slice(0, 8))"), "QUORCERT")
+        self.assertEqual(browser.run(f"return fetch({link}.pathname).then(({{ status }}) => status)"), 409)
+
+        browser.click("#stop")
+        browser.wait(says("#verdict", "no hit up to n = "))
+        browser.wait(says("#files", "continue.toml"))
+        self.assertRegex(browser.text("#conclusion"), r"(?s)unfinished beyond.*the rest of that search is")
+        self.assert_usable()
+
+    def test_a_lie_about_a_search_shows_no_internal_answer(self) -> None:
+        (self.folder / "lines.txt").write_text("first(n in 1..: n^2 == 2)")
+        self.cluster.worker("mallory", "--misbehave", "wrong-always")
+        for name in ("ada", "bea"):
+            self.cluster.worker(name, "--misbehave", "slow=1s")
+        self.submit(SEARCH)
+        self.visit("/jobs/search")
+        self.browser.wait(says("#differences", "mallory first differs at expression 1"))
+        self.assertNotIn("needs the", self.browser.text("main"))
+        self.visit("/")
+        self.browser.wait(says("#attention", "in quarantine"))
+        self.assertEqual(self.browser.text("#attention").count("mallory"), 1)
+
     @unittest.skipIf(os.environ.get("QUORATE_GPU_TESTS") == "skip", "QUORATE_GPU_TESTS=skip")
     def test_a_search_with_a_liar_a_card_and_a_lost_worker_is_followed_through_each_view(self) -> None:
         browser = self.browser

@@ -90,7 +90,7 @@ fn the_status_shows_what_a_search_has_found_also_after_a_restart() {
     let settled = found["settled"].as_str().expect("the first task is accepted");
     assert!(settled.starts_with("n = ") && settled.ends_with("000"), "{settled}");
     let table = succeeds(&cluster.run_client(&["status"]));
-    assert!(table.contains(&format!("1 hit so far: 1; settled up to {settled}")), "{table}");
+    assert!(table.contains(&format!("settled up to {settled}; 1 hit so far: 1")), "{table}");
 }
 
 #[test]

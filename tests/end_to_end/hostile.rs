@@ -249,7 +249,14 @@ fn a_client_with_bogus_requests_gets_error_messages() {
             ),
             (Request::Watch(unknown), "is not known here"),
             (
-                Request::Result { job: unknown, file: true, brief: true, awaited: true, certified: true },
+                Request::Result {
+                    job: unknown,
+                    file: true,
+                    brief: true,
+                    awaited: true,
+                    certified: true,
+                    interim: false,
+                },
                 "is not known here",
             ),
             (Request::Abandon(unknown), "is not known here"),

@@ -6,6 +6,7 @@ mod agreed;
 mod audits;
 mod backups;
 mod bad_input;
+mod bounds;
 mod bundles;
 mod card_choice;
 mod certificates;

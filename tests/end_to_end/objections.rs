@@ -78,6 +78,9 @@ fn a_slip_of_one_worker_is_a_dissent_once_others_have_compared() {
     let submitted = submit(&cluster);
     let waiting = || status(&cluster)["progress"]["waiting"].to_string();
     until(waiting, |reason| reason.contains("waits for another worker to compare"));
+    let early = cluster.run_client(&["result", "sums", "--out", "early"]);
+    assert_eq!(early.status.code(), Some(5), "{}", printed(&early));
+    assert!(!cluster.folder().join("early").exists(), "an open objection leaves no bound");
 
     let _bea = cluster.honest_workers(&["bea"]);
     let (code, output) = submitted.wait();

@@ -101,13 +101,17 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
     };
     let mut client = client;
     let mut backoff = Backoff::new();
+    let latest = watch::Sender::new(JobProgress::starting());
     loop {
-        match interruptible(answer(&client, arguments, started)).await {
+        match interruptible(answer(&client, arguments, started, &latest)).await {
             Err(error) if client.has_broken() && !matches!(error, CommandError::Interrupted) => {
                 report_disconnect();
                 client = interruptible(client.reconnect(&mut backoff, error)).await?;
             }
             result => {
+                if let (Err(CommandError::Interrupted), Some(search)) = (&result, &latest.borrow().search) {
+                    eprintln!("{}; `coordinator submit` would keep a proof of that", search.describe());
+                }
                 // After Ctrl-C, closing the connection makes the coordinator abandon the question.
                 client.close().await;
                 return result;
@@ -125,8 +129,13 @@ async fn show_progress(mut progress: watch::Receiver<JobProgress>, quiet: bool) 
     }
 }
 
-async fn answer(client: &Client, arguments: &Ask, started: Instant) -> Result<u8, CommandError> {
-    let (latest, progress) = watch::channel(JobProgress::starting());
+async fn answer(
+    client: &Client,
+    arguments: &Ask,
+    started: Instant,
+    latest: &watch::Sender<JobProgress>,
+) -> Result<u8, CommandError> {
+    let progress = latest.subscribe();
     let question = PosedQuestion { expression: &arguments.expression, work: arguments.work };
     let mut pending =
         pin!(question::ask(client, 0, question, move |now| drop(latest.send_replace(now.clone()))));

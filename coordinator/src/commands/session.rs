@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ledger::time;
 use transport::{address_list, awaited::NoLeader};
+use wire::health::RECOVERY_ADVICE;
 
 use crate::{
     arguments::Reach,
@@ -102,7 +103,7 @@ pub(super) async fn note_if_stale(client: &Client) {
         );
     }
     if let Some(no_leader) = client.no_leader() {
-        eprintln!("{}", no_leader.awaited());
+        eprintln!("{}; {RECOVERY_ADVICE}", no_leader.awaited());
     }
 }
 

@@ -45,7 +45,7 @@ pub(super) async fn run(arguments: WatchArgs) -> Result<ExitCode, CommandError> 
     }
 }
 
-/// Writes the results of a finished job.
+/// Writes the results of a finished job, or the bounds of a running search.
 pub(super) async fn result(arguments: ResultArgs) -> Result<ExitCode, CommandError> {
     let client = session::read_only_client(&arguments.reach).await?;
     let id = job_name::find(&client, &arguments.job, JobAction::Result).await?;

@@ -17,6 +17,7 @@ use transport::{
     process_traffic, task,
 };
 use wire::{
+    health::RECOVERY_ADVICE,
     identity::SecretKey,
     message::{Hello, Introduction, Welcome},
     peer::{PeerIntroduction, PeerOrder, PeerReport, PeerRole},
@@ -109,7 +110,7 @@ impl LeaderLink {
             let leader = match found {
                 Ok(leader) => leader,
                 Err(error) => {
-                    let silent = || format!("{}; {FIND_ADVICE}", leaders.no_leader());
+                    let silent = || format!("{}; {FIND_ADVICE}; {RECOVERY_ADVICE}", leaders.no_leader());
                     log_once(error.map_or_else(silent, |error| error.to_string()));
                     continue;
                 }

@@ -205,6 +205,9 @@ async fn handle_request(
             watch_job(stream, job, shared).await?;
             return Ok(stream.writer.finish().await?);
         }
+        Request::Result { job, file, certified: true, interim: true, .. } => {
+            return Box::pin(results::send_interim(stream, job, file, shared)).await;
+        }
         Request::Result { job, file, awaited, certified: true, .. } => {
             return results::send(stream, job, file, awaited.then_some(connection), shared).await;
         }

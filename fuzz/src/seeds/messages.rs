@@ -180,7 +180,7 @@ pub fn requests() -> Vec<Request> {
         Request::Piece { digest: Digest([6; 32]), length_bytes: 9 },
         Request::Workers,
         Request::Archive { directory: "/archive".to_owned(), before_ms: 7 },
-        Request::Result { job, file: true, brief: true, awaited: false, certified: true },
+        Request::Result { job, file: true, brief: true, awaited: false, certified: true, interim: true },
         Request::Certificate { job, abridged: true, awaited: true },
         Request::Revoke(NodeId([3; 32])),
         Request::Clients,

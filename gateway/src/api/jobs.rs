@@ -201,10 +201,18 @@ pub(super) async fn stop(State(shared): State<ApiState>, Path(job): Path<String>
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// The query parameters of a job's file.
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct FileQuery {
+    /// Whether a running job gives its results so far, if a search in it has a bound. Such a file is always sent whole.
+    interim: Option<bool>,
+}
+
 /// Serves a job's file, or a result file of a finished job or a byte range of it.
 pub(super) async fn file(
     State(shared): State<ApiState>,
     Path((job, file)): Path<(String, String)>,
+    Query(query): Query<FileQuery>,
     mut request: Request,
 ) -> ApiResult<Response> {
     if file == JOB_FILE {
@@ -216,7 +224,19 @@ pub(super) async fn file(
         return Err(ApiError::new(StatusCode::NOT_FOUND, error));
     }
     let depth = if file == VALUE_FILE { ResultDepth::Outline } else { ResultDepth::Whole };
-    let path = shared.results.of_finished(&shared.cluster, &job, depth).await?.folder.join(&file);
+    // The response keeps its file open after this folder is removed.
+    let interim;
+    let path = if query.interim == Some(true)
+        && let status = shared.cluster.job(&job).await?
+        && !status.progress.state.is_over()
+    {
+        interim = shared.results.interim(&*shared.cluster.reader().await?, status.job).await?;
+        // Each request has another file, so no range or condition applies.
+        request.headers_mut().clear();
+        interim.path().join(&file)
+    } else {
+        shared.results.of_finished(&shared.cluster, &job, depth).await?.folder.join(&file)
+    };
     if !path.exists() {
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("the job `{job}` has no {file}")));
     }

@@ -61,6 +61,12 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
     let sum = |count: fn(&wire::status::JobProgress) -> u64| {
         vec![(String::new(), jobs.iter().map(|job| count(&job.progress)).sum())]
     };
+    metric(
+        "jobs_stuck",
+        "gauge",
+        "Jobs that wait, and are neither paused nor queued.",
+        sum(|progress| progress.is_stuck().into()),
+    );
     metric("tasks_accepted", "gauge", "Accepted tasks of these jobs.", sum(|progress| progress.accepted));
     metric(
         "tasks_open",
@@ -96,6 +102,12 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
         "counter",
         "Ballots against the accepted outcome.",
         per_worker(|worker| worker.dissents),
+    );
+    metric(
+        "worker_quarantined",
+        "gauge",
+        "Whether an engine of the worker is in quarantine.",
+        per_worker(|worker| worker.quarantined_engines().next().is_some().into()),
     );
     metric("worker_leases", "gauge", "Replicas under lease.", per_worker(|worker| worker.leases));
     metric(

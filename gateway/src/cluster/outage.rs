@@ -10,7 +10,10 @@ use client::{Client, Target, exit::CommandError, job_table::format_duration, pee
 use schemars::JsonSchema;
 use serde::Serialize;
 use transport::address_list::udp_of;
-use wire::peer::{PeerRole, PeerStatus, RosterEntry};
+use wire::{
+    health::RECOVERY_ADVICE,
+    peer::{PeerRole, PeerStatus, RosterEntry},
+};
 
 use super::view::{ClusterView, JobScope};
 
@@ -30,6 +33,8 @@ pub(crate) struct OutageReport {
     pub(crate) cause: String,
     /// Whose state is shown, and how old it is. The wording may change.
     pub(crate) source: String,
+    /// What to do if the missing machines do not return; none if a leader may be found without them.
+    pub(crate) advice: Option<&'static str>,
 }
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -86,6 +91,7 @@ impl ClusterOutage {
             majority_lost,
             cause: with_missing(trouble, &missing),
             source: format!("this is the last state of {address}, whose newest entry is {age}"),
+            advice: majority_lost.then_some(RECOVERY_ADVICE),
             survivor: Some(address),
             age_ms,
             missing,
@@ -117,6 +123,7 @@ impl ClusterOutage {
         let report = OutageReport {
             majority_lost: false,
             survivor: None,
+            advice: (!missing.is_empty()).then_some(RECOVERY_ADVICE),
             age_ms: None,
             cause,
             source: "the state of jobs and workers is not known".to_owned(),

@@ -1,10 +1,11 @@
 // Lists what needs somebody's attention, or says that nothing does.
 
-import { element, jobLink, outvotedLinks, patch, say, withCode, workerLink } from "./elements.js";
+import { element, jobLink, patch, say, withCode, withCommas, workerLink } from "./elements.js";
 import { isStale } from "./outage.js";
 import { isPeerMissing } from "./peers.js";
 import { faultsOf, quarantineOf } from "./standing.js";
-import { conditionOf, faultWords } from "./units.js";
+import { conditionOf, faultWords, isHeld } from "./units.js";
+import { counted } from "./words.js";
 
 // Each kind of trouble gets this many lines, and a link to the rest.
 const LINES_MAX = 3;
@@ -22,10 +23,58 @@ function lines({ count, first }, describe, address, rest) {
   return [...first.map(describe), ...link];
 }
 
-// The box's answer may name a wrong worker before the gateway's selections do.
-function outvotedInBoxOnly({ workers, outvotedInBox }) {
-  const listed = [...workers.outvoted.first, ...workers.quarantined.first].map(({ worker }) => worker);
-  return outvotedInBox.filter(({ worker }) => !listed.includes(worker)).slice(0, LINES_MAX);
+// Takes the items out of a selection whose `key` is in the set `named`, and adds the keys of the others to it.
+function unnamed({ count, first }, key, named) {
+  const rest = first.filter((item) => !named.has(item[key]));
+  for (const item of rest) named.add(item[key]);
+  return { count: count - first.length + rest.length, first: rest };
+}
+
+// A worker gets one line, however many jobs, cores and cards show its fault.
+function workerLines({ jobs, workers, faultyUnits, outvotedInBox }) {
+  const named = new Set();
+  const once = (chosen) => unnamed(chosen, "worker", named);
+  const inJobs = ({ name }) => {
+    const links = jobs.disputed.first.filter(({ outvoted }) => outvoted.includes(name)).map((job) => jobLink(job.job, job.name));
+    return links.length ? ["; see ", ...withCommas(links)] : [];
+  };
+  const isUrgent = (record) => conditionOf(record) === "failed" || Date.now() - record.last_error_ms < RECENT_MS;
+  const urgent = faultyUnits.filter(isUrgent);
+  const unitsOf = ({ worker }) => urgent.filter((record) => record.worker === worker);
+  const unitFault = (record) => {
+    const more = unitsOf(record).length - 1;
+    const words = ` ${faultWords(record)}${more ? `; that worker has ${counted(more, "more faulty unit")}` : ""}`;
+    return [element("b", {}, record.unit), " of ", workerLink(record.worker, record.name), words, ...inJobs(record)];
+  };
+  // The line of an outvoted worker says all about a unit that is only known for these dissents.
+  const isOutvoted = (record) => [...workers.outvoted.first, ...outvotedInBox].some(({ worker }) => worker === record.worker);
+  const notable = urgent.filter((record) => isHeld(record) || record.wrong_rounds > 0 || !isOutvoted(record));
+  const firstOfEach = [...new Set(notable.map(({ worker }) => worker))].map((key) => notable.find(({ worker }) => worker === key));
+  const quarantine = (worker) => [...aboutWorker(worker, `is in quarantine: ${quarantineOf(worker).reason}`), ...inJobs(worker)];
+  const wrong = (worker) => [...aboutWorker(worker, `was ${faultsOf(worker).join(", ")}`), ...inJobs(worker)];
+  return [
+    ...lines(once(workers.quarantined), quarantine, "/workers?workers-show=quarantined", "in quarantine"),
+    ...lines(once(selection(firstOfEach)), unitFault, "/workers?workers-show=faulty+units", "with faulty units"),
+    ...lines(once(workers.outvoted), wrong, "/workers?workers-show=outvoted", "gave wrong answers"),
+    // The box's answer may name a wrong worker before the gateway's selections do.
+    ...once(selection(outvotedInBox)).first.map((worker) => aboutWorker(worker, "was outvoted")),
+    ...lines(once(workers.missing), (worker) => aboutWorker(worker, "is missing"), "/workers?workers-show=missing", "missing"),
+  ];
+}
+
+// A job gets one line too. A dispute that has outvoted a worker is that worker's trouble.
+function jobLines({ jobs }) {
+  const named = new Set();
+  const once = (chosen) => unnamed(chosen, "job", named);
+  const about = (job, text) => [jobLink(job.job, job.name), ...withCode(` ${text}`)];
+  const ending = (job) => about(job, job.conclusion ? `– ${job.conclusion.sentence}` : "is incomplete");
+  const waiting = (job) => `is waiting: ${job.progress.waiting}`;
+  const dispute = (job) => about(job, job.progress.waiting ? `has a dispute, and ${waiting(job)}` : "has a dispute");
+  return [
+    ...lines(jobs.ended_badly, ending, "/jobs?jobs-show=ended+badly", "ended badly"),
+    ...lines(once(jobs.in_dispute), dispute, "/jobs?jobs-show=disputed", "disputed"),
+    ...lines(once(jobs.stuck), (job) => about(job, waiting(job)), "/jobs?jobs-show=waiting", "waiting"),
+  ];
 }
 
 export function warningLines({ error, warnings }) {
@@ -35,27 +84,15 @@ export function warningLines({ error, warnings }) {
 }
 
 function troubles(cluster) {
-  const { jobs, workers, peers, faultyUnits } = cluster;
-  const about = (job, text) => [jobLink(job.job, job.name), ...withCode(` ${text}`)];
-  const ending = (job) => about(job, job.conclusion ? `– ${job.conclusion.sentence}` : "is incomplete");
-  const dispute = (job) => job.outvoted.length ? [...about(job, "was disputed; outvoted: "), ...outvotedLinks(job)] : about(job, "has a dispute");
-  const quarantine = (worker) => aboutWorker(worker, `is in quarantine: ${quarantineOf(worker).reason}`);
-  const isUrgent = (record) => conditionOf(record) === "failed" || Date.now() - record.last_error_ms < RECENT_MS;
-  const unitFault = (record) => [element("b", {}, record.unit), " of ", workerLink(record.worker, record.name), ` ${faultWords(record)}`];
+  const { workers, peers } = cluster;
   // The coordinator warns of a member that is away.
   const missingSpares = peers.filter((peer) => peer.role === "spare" && isPeerMissing(peer));
   const hindered = peers.filter((peer) => peer.obstacle !== null && !isPeerMissing(peer));
   return [
-    ...lines(selection(faultyUnits.filter(isUrgent)), unitFault, "/workers?workers-show=faulty+units", "faulty units"),
     ...warningLines(cluster),
     ...!isStale() && !workers.here ? [["No worker is here, so nothing can be computed"]] : [],
-    ...lines(workers.quarantined, quarantine, "/workers?workers-show=quarantined", "in quarantine"),
-    ...lines(jobs.ended_badly, ending, "/jobs?jobs-show=ended+badly", "ended badly"),
-    ...lines(jobs.disputed, dispute, "/jobs?jobs-show=disputed", "disputed"),
-    ...lines(jobs.waiting, (job) => about(job, `is waiting: ${job.progress.waiting}`), "/jobs?jobs-show=waiting", "waiting"),
-    ...lines(workers.outvoted, (worker) => aboutWorker(worker, `was ${faultsOf(worker).join(", ")}`), "/workers?workers-show=outvoted", "gave wrong answers"),
-    ...outvotedInBoxOnly(cluster).map((worker) => aboutWorker(worker, "was outvoted")),
-    ...lines(workers.missing, (worker) => aboutWorker(worker, "is missing"), "/workers?workers-show=missing", "missing"),
+    ...workerLines(cluster),
+    ...jobLines(cluster),
     ...lines(selection(missingSpares), ({ words }) => [`Peer ${words.name} is missing`], "/coordinators?peers-show=missing", "peers missing"),
     ...lines(selection(hindered), ({ words }) => [`Peer ${words.name} ${words.obstacle}`], "/coordinators?peers-show=with+an+obstacle", "peers with an obstacle"),
   ];

@@ -3,7 +3,7 @@
 import { element, withCode } from "./elements.js";
 import { isStale } from "./outage.js";
 import { reasonWithoutStatement } from "./subject.js";
-import { isDisputed, isOver, pace, stateWord } from "./words.js";
+import { isDisputed, isOver, pace, searchesOf, stateWord } from "./words.js";
 
 // Each kind has a sign, so that none depends on its colour, and words for a sentence that begins with none.
 const KINDS = {
@@ -15,7 +15,10 @@ const KINDS = {
 };
 
 // A sentence begins with the answer, as in "wrong: the first wrong decimal is 12".
-function split({ kind, sentence }) {
+function split({ kind, sentence, bounds: [bound] = [] }) {
+  if (sentence === bound?.sentence) {
+    return { answer: bound.finding.replaceAll("`", ""), reason: sentence.slice(`${bound.finding}, and `.length) };
+  }
   const [, answer = KINDS[kind].words, reason = sentence] = sentence.match(/^([a-z ]{1,20}): (.*)/s) ?? [];
   return { answer, reason };
 }
@@ -29,11 +32,14 @@ function headline(conclusion, hasDissent) {
   return { text: `${sign}\u00a0${split(conclusion).answer}`, colour: hasDissent && colour === "good" ? "" : colour };
 }
 
-// Returns the headline of a job, which is its state while it has no conclusion.
+// Returns the headline of a job, which is its bound and its state while it has no conclusion.
 export function jobHeadline(job) {
   if (job.conclusion) return headline(job.conclusion, isDisputed(job));
   const { state } = job.progress;
   if (state === "reconciled") return { text: "finished", colour: "unsure" };
+  const [search, ...others] = isOver(job.progress) ? [] : searchesOf(job.progress);
+  const which = others.length ? ` in one of ${others.length + 1} searches` : "";
+  if (search?.settled) return { text: `settled up to ${search.settled}${which}, ${stateWord(job.progress)}`, colour: "" };
   return { text: stateWord(job.progress), colour: state === "incomplete" ? "bad" : "" };
 }
 
@@ -44,6 +50,13 @@ export const drawRemarks = ({ remarks }) =>
 // Returns the elements that follow the headline. If the `subject` of a job is given, it stands above them.
 export const explanation = (conclusion, subject) =>
   [element("p", { class: "sentence" }, ...withCode(reasonWithoutStatement(reasonOf(conclusion), subject))), ...drawRemarks(conclusion)];
+
+// Returns the elements that follow the headline of an open job: the bound of each search, if the job has several statements.
+export function drawBounds({ progress, subject }) {
+  const settled = searchesOf(progress).filter((search) => search.settled);
+  const describe = (search) => `settled up to ${search.settled} in \`${search.statement}\``;
+  return subject?.statement_count > 1 ? drawRemarks({ remarks: settled.map(describe) }) : [];
+}
 
 // Returns the headline and its explanation, for the box.
 export function drawConclusion(conclusion, hasDissent) {

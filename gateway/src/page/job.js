@@ -2,7 +2,7 @@
 
 import { filePath, json, request, watch } from "./api.js";
 import { drawCircle } from "./circle.js";
-import { explanation, jobHeadline } from "./conclusion.js";
+import { drawBounds, explanation, jobHeadline } from "./conclusion.js";
 import { quotedDifferences, showDifferences } from "./differences.js";
 import { coloured, element, mount, patch, say, withCommas, workerLink } from "./elements.js";
 import { addPagedList } from "./list.js";
@@ -15,7 +15,7 @@ import { drawStatements, withoutStatement } from "./subject.js";
 import { openTimeline } from "./timeline.js";
 import { showValue } from "./value.js";
 import { followVotes, showEndedVotes } from "./vote.js";
-import { awaitsBallots, ballotColour, counted, dissents, duration, isOver, pace, stateWord, voter } from "./words.js";
+import { ballotColour, counted, dissents, duration, hasShare, isOver, pace, searchesOf, stateWord, voter } from "./words.js";
 
 const RETRY_MS = 3_000;
 
@@ -62,16 +62,17 @@ function showStatus(at, status) {
   if (progress.state !== "reconciled") words.unshift(stateWord(progress));
   if (superfluous) words.push(`${superfluous.toLocaleString()} not needed`);
   if (search?.count && !status.hasStrip) words.push(`hits so far: ${search.count.toLocaleString()}`);
-  if (search?.settled) words.push(`settled up to ${search.settled}`);
   if (search?.refusal) words.push(`${search.refusal}; looking on for a counterexample`);
   if (disputes) words.push(`${disputes} disputed, ${corrections} corrected`);
   if (waiting) words.push(waiting);
   const { text, colour } = jobHeadline(status);
   say(at("verdict"), text, colour);
-  patch(at("conclusion"), conclusion ? explanation(conclusion, status.subject) : []);
+  patch(at("conclusion"), conclusion ? explanation(conclusion, status.subject) : drawBounds(status));
   say(at("job-state"), words.join("; "));
   at("job-progress").value = progress.permille;
-  at("job-progress").hidden = isOver(progress) || awaitsBallots(progress) || Boolean(status.hasStrip);
+  at("job-progress").hidden = !hasShare(progress) || Boolean(status.hasStrip);
+  at("interim").hidden = isOver(progress) || !searchesOf(progress).some(({ settled }) => settled);
+  at("interim-certificate").href = `${filePath(status.job, "certificate.quorate")}?interim=true`;
   at("stop").hidden = isOver(progress);
 }
 

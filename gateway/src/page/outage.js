@@ -12,5 +12,6 @@ export const isStale = () => !at("outage").hidden;
 export function showOutage(outage) {
   at("outage").hidden = !outage;
   say(at("outage-cause"), outage ? `${capitalised(outage.cause)}.` : "");
-  say(at("outage-source"), outage ? `Nothing below is current: ${outage.source}.` : "");
+  const advice = outage?.advice ? ` ${capitalised(outage.advice)}.` : "";
+  say(at("outage-source"), outage ? `Nothing below is current: ${outage.source}.${advice}` : "");
 }

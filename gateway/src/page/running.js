@@ -8,7 +8,7 @@ import { isStale } from "./outage.js";
 import { drawReplicas, tint } from "./replicas.js";
 import { drawStrip } from "./strip.js";
 import { drawStatements } from "./subject.js";
-import { awaitsBallots, pace } from "./words.js";
+import { hasShare, pace } from "./words.js";
 
 // The list has room for this many finished jobs. A running one takes the room of two.
 const FINISHED_MAX = 4;
@@ -17,7 +17,7 @@ const PACE = { interval_ms: 1_000, bytesPerSecond: 10_000 };
 function drawProgress({ name, progress }, work) {
   if (work?.strip) return drawStrip(work.strip, { isBrief: true });
   if (progress.tasks === 1 && work?.tasks.length) return [drawReplicas(work.tasks[0], { isLinked: false, shownMax: 4 })];
-  return awaitsBallots(progress) ? [] : [element("progress", { max: 1000, value: progress.permille, "aria-label": `Progress of ${name}` })];
+  return !hasShare(progress) ? [] : [element("progress", { max: 1000, value: progress.permille, "aria-label": `Progress of ${name}` })];
 }
 
 function drawRunning(job, work) {

@@ -53,6 +53,8 @@ export function drawStrip({ parts, last, is_open, findings }, { isBrief }) {
   const measured = parts.map((part, index) => ({ ...part, length: (parts[index + 1]?.place ?? END) - part.place }));
   const states = Object.keys(PARTS).filter((state) => parts.some((part) => part.state === state));
   const words = (state) => {
+    // A range without an end has no shares.
+    if (is_open) return PARTS[state];
     const length = measured.filter((part) => part.state === state).reduce((sum, part) => sum + part.length, 0);
     return `${Math.floor(100 * length / END) || "<1"}\u00a0% ${PARTS[state]}`;
   };

@@ -44,13 +44,21 @@ export const decimalIn = (text) => Number(text?.match(/^decimal (\d[\d,_ ]*)$/i)
 // full while the vote still lacks ballots.
 export const awaitsBallots = ({ state, permille }) => state === "running" && permille >= 1000;
 
+// The unfinished searches of an open job, in an order that does not change.
+export const searchesOf = ({ search, other_searches = [] }) =>
+  search ? [search, ...other_searches].sort((one, other) => one.statement.localeCompare(other.statement)) : [];
+
+// Whether a share of the job would cover only its stages so far.
+export const isOpenEnded = (progress) => progress.open_ended || searchesOf(progress).some(({ grows }) => grows);
+
+export const hasShare = (progress) => !isOver(progress) && !awaitsBallots(progress) && !isOpenEnded(progress);
+
 // The share of an open job that is done, and the time left at the same pace unless that would be a guess.
 export function pace(progress, age_ms) {
   const { state, permille, waiting } = progress;
   if (state !== "running") return "every vote has ended";
+  if (isOpenEnded(progress)) return "its end is not known";
   if (awaitsBallots(progress)) return "the vote needs more ballots";
-  // The share would cover only the stages so far.
-  if (progress.search?.grows) return "its end is not known";
   const left_ms = age_ms * (1000 - permille) / permille;
   // The last hundredth may be a single vote that waits.
   const isGuess = waiting || permille < 10 || permille > 990 || left_ms < 1000;

@@ -25,8 +25,9 @@ use futures_util::{
     FutureExt,
     future::{BoxFuture, Shared},
 };
+use job::plan::Remainder;
 use tempfile::TempDir;
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, Semaphore};
 use transport::task;
 use wire::{
     conclusion::Conclusion, ids::JobId, job_work::JobSubject, refusal::RefusalCode, status::JobStatus,
@@ -45,7 +46,15 @@ const BYTES_MAX: u64 = 4 << 30;
 /// The whole results of a shorter job are fetched at once.
 const OUTLINE_TASKS_MIN: u64 = 64;
 /// The files that clients may request.
-pub(crate) const FILES: [&str; 4] = ["value.txt", "report.json", "ballots.json", "certificate.quorate"];
+pub(crate) const FILES: [&str; 7] = [
+    "value.txt",
+    "report.json",
+    "ballots.json",
+    "certificate.quorate",
+    Remainder::BOUNDS_FILE,
+    Remainder::JOB_FILE,
+    Remainder::STATEMENTS_FILE,
+];
 
 /// A fetch, in progress or complete, that all requests for the job share. It continues even if they all
 /// disconnect.
@@ -84,7 +93,10 @@ impl CachedResult {
     /// Returns the files of the whole results of this job, which has this number of `tasks`.
     pub(crate) fn files(&self, tasks: u64) -> Vec<&'static str> {
         let has = |file: &&str| match (self.depth, *file) {
-            (ResultDepth::Whole, _) | (_, VALUE_FILE) => self.folder.join(file).exists(),
+            (ResultDepth::Whole, _)
+            | (_, VALUE_FILE | Remainder::BOUNDS_FILE | Remainder::JOB_FILE | Remainder::STATEMENTS_FILE) => {
+                self.folder.join(file).exists()
+            }
             (ResultDepth::Outline, BALLOTS_FILE) => tasks <= TASKS_INDEXED_MAX,
             (ResultDepth::Outline, _) => true,
         };
@@ -104,6 +116,8 @@ struct ResultKey {
 pub(crate) struct ResultCache {
     folder: TempDir,
     index: Mutex<ResultCacheIndex>,
+    /// Results of running jobs are not cached, and are fetched one at a time.
+    interim_turn: Semaphore,
 }
 
 /// The cached jobs, and a request counter that serves as the LRU clock.
@@ -119,7 +133,7 @@ impl ResultCache {
         let folder = tempfile::Builder::new().prefix("quorate-gateway-").tempdir().map_err(|source| {
             CommandError::File { action: "make a folder in", path: tempfile::env::temp_dir(), source }
         })?;
-        Ok(Arc::new(Self { folder, index: Mutex::default() }))
+        Ok(Arc::new(Self { folder, index: Mutex::default(), interim_turn: Semaphore::new(1) }))
     }
 
     /// Like [`ResultCache::of`], for the job that `text` names. Fails unless the job is finished.
@@ -135,6 +149,18 @@ impl ResultCache {
             return Err(ApiError::new(StatusCode::CONFLICT, error).with_code(RefusalCode::NotFinished));
         }
         self.of(&cluster.reader().await?, &status, depth).await
+    }
+
+    /// Fetches a job's results so far into a folder of their own.
+    pub(crate) async fn interim(&self, client: &Client, job: JobId) -> Result<TempDir, ApiError> {
+        let _turn = self.interim_turn.acquire().await;
+        let folder = tempfile::tempdir_in(&self.folder).map_err(|source| CommandError::File {
+            action: "make a folder in",
+            path: self.folder.path().to_owned(),
+            source,
+        })?;
+        Box::pin(client.interim_results_into(job, folder.path())).await?;
+        Ok(folder)
     }
 
     /// Returns a finished job's results to at least this `depth`, fetching them if they are not cached.

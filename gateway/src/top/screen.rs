@@ -11,7 +11,7 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 use wire::{
     conclusion::ConclusionKind,
     peer::PeerRole,
-    status::{JobStatus, Liveness, MemberStatus, WorkerStatus},
+    status::{JobState, JobStatus, Liveness, MemberStatus, WorkerStatus},
 };
 
 use super::terminal::ScreenSize;
@@ -25,7 +25,10 @@ const FRAME_LINES: usize = 3;
 /// The rows of jobs that are shown however many workers there are.
 const JOB_ROWS_MIN: usize = 3;
 /// The columns of the job table that a narrow terminal drops, first to last.
-const DROPPED_COLUMNS: [&str; 7] = ["id", "age", "accepted", "disputes", "rate", "time left", "done"];
+const DROPPED_COLUMNS: [&str; 8] =
+    ["id", "age", "accepted", "disputes", "rate", "time left", "done", BOUND_COLUMN];
+const BOUND_COLUMN: &str = "settled up to";
+const BOUND_WIDTH_MAX: usize = 40;
 /// The columns of the worker table that a narrow terminal drops, first to last.
 const DROPPED_WORKER_COLUMNS: [&str; 4] = ["engines", "operator", "leases", "ballots"];
 /// The width of a rate such as `999.9 k expressions/s`.
@@ -152,7 +155,11 @@ pub(super) fn lines(
 /// Like [`lines`], with the missing machines and the age of the state on top.
 pub(super) fn outage_lines(outage: &ClusterOutage, cursor: &mut JobCursor, size: ScreenSize) -> Vec<String> {
     let sentences = [outage.report.cause.clone(), format!("not current: {}", outage.report.source)];
-    let texts = sentences.iter().flat_map(|sentence| wrapped(sentence, size.columns));
+    let texts = sentences
+        .iter()
+        .map(String::as_str)
+        .chain(outage.report.advice)
+        .flat_map(|sentence| wrapped(sentence, size.columns));
     let mut lines: Vec<_> = texts.map(|text| ScreenLine::new(text, LineStyle::Red)).collect();
     if outage.report.survivor.is_some() {
         let rest = ScreenSize { rows: size.rows.saturating_sub(lines.len()), ..size };
@@ -222,6 +229,9 @@ fn job_columns(jobs: &[&JobStatus], screen_width: usize) -> Vec<ScreenColumn> {
     let widths = [12, name_width, 13, 10, 4, 11, 15, 8, 11];
     let mut columns: Vec<_> =
         iter::zip(JOB_COLUMNS, widths).map(|(name, width)| column(name, width)).collect();
+    if let Some(width) = jobs.iter().filter_map(|job| bound_of(job)).map(UnicodeWidthStr::width).max() {
+        columns.push(column(BOUND_COLUMN, width.max(BOUND_COLUMN.len())));
+    }
     if jobs.iter().any(|job| !job.outvoted.is_empty()) {
         columns.push(column("outvoted", 16));
     }
@@ -229,6 +239,15 @@ fn job_columns(jobs: &[&JobStatus], screen_width: usize) -> Vec<ScreenColumn> {
         columns.push(column("rate", RATE_WIDTH));
     }
     fitting(columns, &DROPPED_COLUMNS, screen_width)
+}
+
+/// Returns the last settled point of one of the job's searches, unless its column would cut it.
+fn bound_of(job: &JobStatus) -> Option<&str> {
+    let point = match &job.conclusion {
+        Some(conclusion) => &conclusion.bounds.first()?.up_to,
+        None => job.progress.search.as_ref()?.settled.as_ref()?,
+    };
+    (point.width() <= BOUND_WIDTH_MAX).then_some(point)
 }
 
 /// Drops one of the `dispensable` columns after the other until the rest fit.
@@ -251,14 +270,22 @@ fn jobs_table(jobs: &[JobStatus], screen_width: usize) -> ScreenTable {
     for job in jobs {
         let style = match job.conclusion.as_ref().map(|conclusion| conclusion.kind) {
             Some(ConclusionKind::DoesNotHold | ConclusionKind::PartlyFailed) => LineStyle::Red,
+            // Somebody has stopped it on purpose.
+            _ if job.progress.state == JobState::Abandoned => LineStyle::Plain,
             Some(ConclusionKind::Undecided) => LineStyle::Yellow,
+            _ if job.progress.is_stuck() => LineStyle::Yellow,
+            // The row of the outvoted worker has the alarm.
+            _ if !job.outvoted.is_empty() => LineStyle::Plain,
             _ if job.progress.disputes > 0 => LineStyle::Yellow,
             Some(ConclusionKind::Holds) => LineStyle::Green,
             Some(ConclusionKind::Value) => LineStyle::Cyan,
             None => LineStyle::Plain,
         };
-        let cells = iter::zip(JOB_COLUMNS, job_cells(job))
-            .chain([("outvoted", job.outvoted.join(", ")), ("rate", rates_text(&job.rates))]);
+        let cells = iter::zip(JOB_COLUMNS, job_cells(job)).chain([
+            (BOUND_COLUMN, bound_of(job).unwrap_or_default().to_owned()),
+            ("outvoted", job.outvoted.join(", ")),
+            ("rate", rates_text(&job.rates)),
+        ]);
         let shown = cells.filter(|(name, _)| columns.iter().any(|column| column.name == *name));
         table.push(shown.map(|(_, cell)| cell), style);
     }
@@ -270,8 +297,8 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
     let alive = if is_stale { "only a leader knows which".to_owned() } else { alive.to_string() };
     // The screen may have room for only a few rows, so the workers with faulty units come first.
     let mut workers: Vec<_> = workers.iter().collect();
-    workers.sort_by_key(|worker| (!has_quarantined_unit(worker), worker.faulty_units.is_empty()));
-    let faults: Vec<_> = workers.iter().flat_map(|worker| unit_faults(worker)).collect();
+    workers.sort_by_key(|worker| (!has_quarantine(worker), worker.faulty_units.is_empty()));
+    let faults: Vec<_> = workers.iter().flat_map(|worker| faults(worker)).collect();
     let named_faults = if faults.is_empty() { String::new() } else { format!("; {}", faults.join("; ")) };
     let widest = |text: fn(&WorkerStatus) -> String| {
         workers.iter().map(|worker| text(worker).width()).max().unwrap_or(0)
@@ -279,7 +306,7 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
     let all_columns = [
         column("worker", widest(|worker| worker.name.clone()).clamp(8, 20)),
         column("operator", widest(|worker| worker.operator.clone()).clamp(8, 16)),
-        column("state", 8),
+        column("state", widest(|worker| worker_state(worker).to_owned()).max(8)),
         column("leases", 6),
         column("ballots", 10),
         column("dissents", 8),
@@ -301,7 +328,7 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
         let cells = [
             worker.name.clone(),
             worker.operator.clone(),
-            if is_stale { "unknown" } else { worker.state() }.to_owned(),
+            if is_stale { "unknown" } else { worker_state(worker) }.to_owned(),
             worker.leases.to_string(),
             worker.ballots.to_string(),
             worker.dissents.to_string(),
@@ -311,9 +338,7 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
             worker.engines.join(", "),
         ];
         let style = match worker.liveness {
-            _ if has_quarantined_unit(worker) || worker.quarantined_engines().next().is_some() => {
-                LineStyle::Red
-            }
+            _ if has_quarantine(worker) => LineStyle::Red,
             _ if worker.dissents > 0 || !worker.faulty_units.is_empty() => LineStyle::Yellow,
             Liveness::Alive => LineStyle::Plain,
             _ => LineStyle::Dim,
@@ -326,8 +351,25 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
     table
 }
 
-fn has_quarantined_unit(worker: &WorkerStatus) -> bool {
-    worker.faulty_units.iter().any(|status| status.quarantine.is_some())
+fn is_quarantined(worker: &WorkerStatus) -> bool {
+    worker.quarantined_engines().next().is_some()
+}
+
+fn has_quarantine(worker: &WorkerStatus) -> bool {
+    is_quarantined(worker) || worker.faulty_units.iter().any(|status| status.quarantine.is_some())
+}
+
+/// Names the worker's engines in quarantine, or else its faulty units.
+fn faults(worker: &WorkerStatus) -> Vec<String> {
+    let engines: Vec<_> = worker.quarantined_engines().map(|engine| engine.to_string()).collect();
+    if engines.is_empty() {
+        return unit_faults(worker).collect();
+    }
+    vec![format!("{} of {} in quarantine", engines.join(", "), worker.name)]
+}
+
+fn worker_state(worker: &WorkerStatus) -> &'static str {
+    if worker.connected && is_quarantined(worker) { "quarantine" } else { worker.state() }
 }
 
 /// Names the worker's units in quarantine, and then its other units with errors.
@@ -418,10 +460,11 @@ fn peer_columns(rows: &[Vec<(&'static str, String)>], screen_width: usize) -> Ve
 #[cfg(test)]
 mod tests {
     use wire::{
+        domain::Engine,
         identity::NodeId,
         ids::JobId,
         peer::{PeerStatus, RoleChangeNote, RosterEntry},
-        status::JobProgress,
+        status::{EngineStanding, JobProgress, QuarantineStatus},
         unit::{Unit, UnitStatus},
     };
 
@@ -516,6 +559,31 @@ mod tests {
         let screen = lines(Ok(&view), &mut JobCursor::default(), ScreenSize { columns: 80, rows: 24 });
         assert!(screen.iter().any(|line| line.contains("gpu 1 of last in quarantine")), "{screen:#?}");
         assert!(screen.iter().any(|line| line.starts_with("\x1b[31mlast ")), "{screen:#?}");
+    }
+
+    #[test]
+    fn an_engine_in_quarantine_is_named_in_words() {
+        let cpu = EngineStanding {
+            engine: Engine::Cpu,
+            confirmed: 0,
+            dissents: 3,
+            failed_audits: 0,
+            equivocations: 0,
+            broken_seals: 0,
+            error_ppm: 0,
+            error_ppm_max: 0,
+            quarantine: Some(QuarantineStatus { reason: String::new(), right_in_a_row: 0, needed: 0 }),
+            awaits_test: None,
+        };
+        let mut workers = vec![worker("sound", Vec::new()); 99];
+        workers.push(WorkerStatus { standing: vec![cpu], ..worker("last", Vec::new()) });
+        let view = ClusterView { workers, ..ClusterView::default() };
+        let screen = lines(Ok(&view), &mut JobCursor::default(), ScreenSize { columns: 80, rows: 24 });
+        assert!(screen.iter().any(|line| line.contains("cpu of last in quarantine")), "{screen:#?}");
+        assert!(
+            screen.iter().any(|line| line.contains("mlast ") && line.contains("quarantine")),
+            "{screen:#?}"
+        );
     }
 
     fn peer(number: u8) -> PeerRow {

@@ -6,6 +6,7 @@ use std::io;
 
 use bytes::Bytes;
 use ledger::certificate::Verdicts;
+use record::report::ReportContext;
 use tracing::warn;
 use transport::blob::{Blob, BlobSource};
 use wire::{
@@ -16,20 +17,19 @@ use wire::{
 };
 
 use super::{ClientRequestError, SEND_BUFFER_BYTES, Stream};
-use crate::server::{ServerContext, core::JobResult};
+use crate::server::ServerContext;
 
 pub(super) async fn send(
     stream: &mut Stream,
-    result: &JobResult,
+    context: &ReportContext,
+    tasks: u64,
     verdicts: &Verdicts,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
-    let mut encoder =
-        OutcomeEncoder { stream, shared, job: result.context.job, buffer: Vec::new(), absent: 0 };
-    let tasks = result.definition.plan.tasks();
+    let mut encoder = OutcomeEncoder { stream, shared, job: context.job, buffer: Vec::new(), absent: 0 };
     let mut next = 0;
     // Another job may still hold the outcomes of a removed value.
-    for (index, digest) in verdicts.accepted.range(..tasks).filter(|_| result.context.removed.is_none()) {
+    for (index, digest) in verdicts.accepted.range(..tasks).filter(|_| context.removed.is_none()) {
         encoder.absent += index - next;
         encoder.send(*digest).await?;
         next = index + 1;

@@ -138,6 +138,6 @@ pub(super) async fn send(
             ReportPart::File(file, _) => send_file(stream, file).await?,
         }
     }
-    outcomes::send(stream, &result, &verdicts, shared).await?;
+    outcomes::send(stream, &result.context, result.definition.plan.tasks(), &verdicts, shared).await?;
     Ok(stream.writer.finish().await?)
 }

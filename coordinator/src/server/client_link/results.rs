@@ -5,7 +5,10 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use ledger::certificate::{CertificateError, Draft, Extent, Signers, Verdicts};
+use ledger::{
+    ProvenEntries,
+    certificate::{CertificateError, Draft, Extent, Signers, Verdicts},
+};
 use record::{
     ledger::Submitted,
     report::ReportContext,
@@ -28,7 +31,7 @@ use super::{ClientRequestError, call_core, inspection, outcomes, send_file};
 use crate::server::{
     ServerContext,
     core::{CoreRequest, JobDefinition, JobResult, submission_of},
-    queries::VALUE_LOST,
+    queries::{self, VALUE_LOST},
     refusal::RequestRefusal,
 };
 
@@ -108,12 +111,7 @@ pub(super) async fn decided_result(
             if blocking(shared, move |shared| Ok(shared.ledger.is_value_lost(job)?)).await? {
                 context.removed = Some(VALUE_LOST.to_owned());
             }
-            blocking(shared, move |shared| {
-                let loaded = JobDefinition::load(job, &shared.ledger);
-                Ok(loaded
-                    .map_err(|error| RequestRefusal::DefinitionUnreadable { job, source: Box::new(error) })?)
-            })
-            .await?
+            blocking(shared, move |shared| load_definition(job, shared)).await?
         }
         definition => definition,
     };
@@ -188,12 +186,65 @@ pub(super) async fn send(
     .await?;
     send_context(stream, &result.context, &draft.verdicts).await?;
     draft = send_entries(stream, draft, shared).await?;
-    let SignedEnd { entries, certificate, verdicts } =
-        blocking(shared, move |shared| sign(job, draft, shared).map_err(no_certificate(job))).await?;
+    let SignedEnd { entries, certificate, verdicts } = blocking(shared, move |shared| {
+        let end = draft.update(&shared.ledger).map_err(no_certificate(job))?;
+        sign(job, draft, &end, shared).map_err(no_certificate(job))
+    })
+    .await?;
     send_framed(stream, |length_bytes| Response::Entries { length_bytes }, entries).await?;
     send_framed(stream, |length_bytes| Response::Certificate { length_bytes }, certificate).await?;
-    outcomes::send(stream, &result, &verdicts, shared).await?;
+    outcomes::send(stream, &result.context, result.definition.plan.tasks(), &verdicts, shared).await?;
     Ok(stream.writer.finish().await?)
+}
+
+/// Like [`send`], but a running job with searches gives its results so far. They come from the ledger alone, so a
+/// follower has them too.
+pub(super) async fn send_interim(
+    stream: &mut Stream,
+    job: JobId,
+    with_file: bool,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let Some(context) = blocking(shared, move |shared| uncontested_context(job, shared)).await? else {
+        return send(stream, job, with_file, None, shared).await;
+    };
+    let definition = blocking(shared, move |shared| load_definition(job, shared)).await?;
+    let definition =
+        definition.filter(|it| it.plan.may_have_searches()).ok_or(RequestRefusal::NoResultYet(job))?;
+    send_job(stream, &definition, with_file).await?;
+    let mut draft = update_draft(job, Draft::of(job), shared).await?;
+    send_context(stream, &context, &draft.verdicts).await?;
+    draft = send_entries(stream, draft, shared).await?;
+    let (tasks, SignedEnd { entries, certificate, verdicts }) = blocking(shared, move |shared| {
+        let end = draft.update(&shared.ledger).map_err(no_certificate(job))?;
+        // An objection may have come in the meantime.
+        uncontested_context(job, shared)?.ok_or(RequestRefusal::NoResultYet(job))?;
+        // The job goes on, and the client must get exactly the tasks and outcomes that are signed.
+        draft.verdicts.accepted.retain(|_, digest| shared.outcomes.holds(job, digest));
+        let tasks = draft.extended_tasks().unwrap_or(definition.plan.tasks());
+        Ok((tasks, sign(job, draft, &end, shared).map_err(no_certificate(job))?))
+    })
+    .await?;
+    send_framed(stream, |length_bytes| Response::Entries { length_bytes }, entries).await?;
+    send_framed(stream, |length_bytes| Response::Certificate { length_bytes }, certificate).await?;
+    outcomes::send(stream, &context, tasks, &verdicts, shared).await?;
+    Ok(stream.writer.finish().await?)
+}
+
+/// Returns `None` unless the job is open, and no objection puts its verdicts in doubt.
+fn uncontested_context(
+    job: JobId,
+    shared: &ServerContext,
+) -> Result<Option<ReportContext>, ClientRequestError> {
+    Ok(shared.ledger.with_applied(|applied| {
+        let facts = applied.state.job(job).filter(|facts| facts.end.is_none() && !facts.is_contested())?;
+        Some(queries::report_context(&applied.state, job, facts, JobState::Running))
+    })?)
+}
+
+fn load_definition(job: JobId, shared: &ServerContext) -> Result<Option<JobDefinition>, ClientRequestError> {
+    let loaded = JobDefinition::load(job, &shared.ledger);
+    Ok(loaded.map_err(|error| RequestRefusal::DefinitionUnreadable { job, source: Box::new(error) })?)
 }
 
 /// The end of a certified result.
@@ -205,8 +256,12 @@ struct SignedEnd {
     verdicts: Verdicts,
 }
 
-fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<SignedEnd, CertificateError> {
-    let end = draft.update(&shared.ledger)?;
+fn sign(
+    job: JobId,
+    mut draft: Draft,
+    end: &ProvenEntries,
+    shared: &ServerContext,
+) -> Result<SignedEnd, CertificateError> {
     let mut entries = Vec::new();
     while let chunk = draft.take_chunk()?
         && !chunk.is_empty()
@@ -215,7 +270,7 @@ fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<SignedEn
     }
     let outcome = |digest: &_| shared.outcomes.get(job, digest);
     let (certificate, verdicts) = with_signers(shared, |signers| {
-        draft.write_up_to(&shared.ledger, &end, signers, Extent::Abridged, outcome, Vec::new())
+        draft.write_up_to(&shared.ledger, end, signers, Extent::Abridged, outcome, Vec::new())
     })?;
     Ok(SignedEnd { entries, certificate, verdicts })
 }

@@ -206,11 +206,12 @@ impl Core {
             let Some(record) = self.jobs.get(id) else { return Some(now) };
             // Report only committed counts, and omit a job whose submission is not committed.
             let committed = record.progress.committed().clone();
-            let JobProgress { waiting, permille, paused, .. } = now;
+            let JobProgress { waiting, permille, paused, queued, .. } = now;
             (committed != JobProgress::starting()).then_some(JobProgress {
                 waiting,
                 permille,
                 paused,
+                queued,
                 ..committed
             })
         });

@@ -79,22 +79,29 @@ impl Core {
         }
     }
 
-    /// Returns the progress of a job. If its workers are busy with another job, the progress names that job.
+    /// Returns the progress of a job. If it waits for another job and does not take turns with it, the progress names that job.
     pub(super) fn progress(&self, id: JobId) -> Option<JobProgress> {
         let machine = self.driver.machine();
         let facts = self.state().job(id)?;
         if let Some(tasks) = facts.task_count().or_else(|| self.retention.abandoned_task_count(id)) {
             return Some(facts.progress(tasks));
         }
-        let search = self.search_progress(id).filter(|_| !facts.is_contested());
-        let mut progress = JobProgress { search, ..machine.progress(id)? };
+        let mut progress = machine.progress(id)?;
+        progress.open_ended = self.jobs.definition(id).is_some_and(|definition| definition.plan.is_endless());
+        if let Some(view) = self.search_view(id).filter(|_| !facts.is_contested()) {
+            progress.search = view.progress().cloned().map(Box::new);
+            progress.other_searches = view.other_progress().cloned().collect();
+        }
         if progress.waiting.is_none()
-            && let Some(Busy { job, workers, left_ms }) = machine.busy_with(id, self.clock.now_ms())
+            && let Some(Busy { job, workers, left_ms, takes_turns }) =
+                machine.busy_with(id, self.clock.now_ms())
             && let Some(busy) = self.state().job(job)
         {
             let subject = if workers == 1 { "worker is" } else { "workers are" };
             let left = left_ms.map(|ms| format!(", {} left", format_estimate(ms))).unwrap_or_default();
-            progress.waiting = Some(format!("{workers} {subject} busy with `{}`{left}", busy.name));
+            progress.queued = true;
+            progress.waiting =
+                (!takes_turns).then(|| format!("{workers} {subject} busy with `{}`{left}", busy.name));
         }
         Some(progress)
     }

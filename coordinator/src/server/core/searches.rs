@@ -10,7 +10,7 @@ use record::ledger::Dropped;
 use tracing::{info, warn};
 use transport::task;
 use vote::{Input, Job};
-use wire::{digest::Digest, ids::JobId, status::SearchProgress};
+use wire::{digest::Digest, ids::JobId};
 
 use super::{Core, CoreEvent, event::SearchFindings, stages::read_accepted};
 use crate::server::outcomes::AcceptedOutcomes;
@@ -131,8 +131,8 @@ impl Core {
         }
     }
 
-    pub(super) fn search_progress(&self, job: JobId) -> Option<Box<SearchProgress>> {
-        self.jobs.get(job)?.searches.as_ref()?.shown.progress().cloned().map(Box::new)
+    pub(super) fn search_view(&self, job: JobId) -> Option<&SearchView> {
+        Some(&self.jobs.get(job)?.searches.as_ref()?.shown)
     }
 }
 

@@ -151,6 +151,12 @@ impl Draft {
         Ok(entries)
     }
 
+    /// Returns the number of tasks after the last stage so far, if the job has added any.
+    #[must_use]
+    pub fn extended_tasks(&self) -> Option<u64> {
+        self.extended_tasks
+    }
+
     /// Removes and returns the next chunk of encoded entries, like [`EntrySpool::take_chunk`].
     ///
     /// # Errors

@@ -32,6 +32,8 @@ pub struct Busy {
     pub workers: usize,
     /// The remaining wait, estimated from the progress that the workers report.
     pub left_ms: Option<u64>,
+    /// Whether the waiting job has had a turn, and gets the next one before that job ends.
+    pub takes_turns: bool,
 }
 
 /// Returns the job that occupies the workers while job `id` has tasks to lease but holds no lease.
@@ -49,14 +51,15 @@ pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &WorkerRoster, now_ms: u
     }
     let (job, workers) = workers.into_iter().max_by_key(|(_, workers)| *workers)?;
     let running = jobs.get(&job)?;
-    let left_ms = if running.submitter == waiting.submitter && running.priority > waiting.priority {
+    let is_outranked = running.submitter == waiting.submitter && running.priority > waiting.priority;
+    let left_ms = if is_outranked {
         remaining_ms(now_ms.saturating_sub(running.submitted_ms), running.permille())
     } else {
         let leases = roster.iter().flat_map(|(_, worker)| &worker.leases).filter(|lease| lease.job == job);
         let issued = leases.filter_map(|lease| running.tally(lease.index)?.replica(lease.number));
         issued.filter_map(|issued| remaining_ms(issued.age_ms(now_ms), issued.permille()?)).min()
     };
-    Some(Busy { job, workers, left_ms })
+    Some(Busy { job, workers, left_ms, takes_turns: waiting.was_served && !is_outranked })
 }
 
 /// Explains why the job's first task with a vacancy is waiting. Returns `None` if it only waits for a busy

@@ -40,6 +40,7 @@
 //! parsing, evaluating or dropping any input uses a bounded amount of stack.
 #![forbid(unsafe_code)]
 
+mod continuation;
 mod definitions;
 mod dialect;
 mod dividend;
@@ -63,6 +64,7 @@ mod tree;
 pub mod typed;
 
 pub use self::{
+    continuation::{SearchPlace, SearchRest},
     definitions::{CompletedLine, Definitions, is_definition},
     dialect::Dialect,
     dividend::DividendPart,

@@ -9,6 +9,7 @@ use std::{
 
 use crate::{
     Dialect, Expression, Form, Header, LogicFormula, Number, ParseError, PostfixStep, Reducer, Statement,
+    Values,
     grammar::scope::NameScope,
     running::run_in,
     scan::{
@@ -163,6 +164,14 @@ impl ScanSource {
         sites
     }
 
+    /// Returns whether a search that stands in no other range has no end.
+    #[must_use]
+    pub fn has_endless_search(&self) -> bool {
+        let is_open = |header: &Header| matches!(header.variables[0].values, Values::Open { .. });
+        matches!(&self.statement, Statement::Scan(scan) if is_open(&scan.header))
+            || self.sites().iter().any(|site| site.is_outermost && is_open(site.header))
+    }
+
     /// Returns the reducer that is the whole statement after its leading `let`s.
     #[must_use]
     pub fn whole_reducer(&self) -> Option<ReducerSite<'_>> {
@@ -170,6 +179,13 @@ impl ScanSource {
         let [PostfixStep::Form(form)] = self.outermost().pop()?.steps() else { return None };
         let Form::Reduce { header, .. } = &**form else { return None };
         self.sites().into_iter().find(|site| std::ptr::eq(site.header, header))
+    }
+
+    /// Returns whether the statement after its leading `let`s is a `not`. [`Self::whole_reducer`] looks through that.
+    pub(crate) fn is_negated(&self) -> bool {
+        self.outermost()
+            .pop()
+            .is_some_and(|rest| matches!(rest.formulas().last(), Some(LogicFormula::Not(_))))
     }
 
     /// Returns whether the reducer is a whole side of the only comparison after the leading `let`s.

@@ -57,6 +57,36 @@ pub struct Conclusion {
     /// Present for a program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<ProgramFacts>,
+    /// Present if searches are unfinished: what the first few of them have settled.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bounds: Vec<SearchBound>,
+}
+
+/// The part of its range that an unfinished search has settled without a gap. It says nothing about the rest.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct SearchBound {
+    /// The number of the statement among the job's expressions, from 1.
+    pub expression: u32,
+    /// `for`, `find`, `count`, `first`, `exists` or `all`.
+    pub form: String,
+    /// Null if the search is the whole statement. Otherwise its number among the statement's shared ranges, in the order
+    /// of their evaluation, from 1.
+    pub part: Option<u32>,
+    /// The first settled point, such as `n = 1`.
+    pub from: String,
+    /// The last settled point, such as `n = 5000`.
+    pub up_to: String,
+    /// The number of hits or counterexamples between these points. Only a `find` or a `count` has any.
+    pub count: u64,
+    /// The first hits of a `find`, such as `1093` or `(3, 4)`.
+    pub hits: Vec<String>,
+    /// The bound in words, such as `no hit up to n = 5000`.
+    pub finding: String,
+    /// The finding with its statement and its hits.
+    pub sentence: String,
+    /// A statement that searches the rest. Null if it is long, or if the search can only begin again.
+    pub continuation: Option<String>,
 }
 
 /// What a client needs to know to fetch and save the results of a program's runs.
@@ -84,6 +114,7 @@ impl Conclusion {
             failed_runs: None,
             hits: None,
             program: None,
+            bounds: Vec::new(),
         }
     }
 
@@ -95,7 +126,8 @@ impl Conclusion {
             let dropped = self.remarks.split_off(CONCLUSION_REMARKS_MAX - 1);
             self.remarks.push(format!("and {} more remarks", dropped.len()));
         }
-        for text in self.remarks.iter_mut().chain([&mut self.sentence]) {
+        let of_bounds = self.bounds.iter_mut().map(|bound| &mut bound.sentence);
+        for text in self.remarks.iter_mut().chain([&mut self.sentence]).chain(of_bounds) {
             let mut characters = text.chars().map(|sign| if sign.is_control() { ' ' } else { sign });
             let mut line: String = characters.by_ref().take(CONCLUSION_CHARS_MAX).collect();
             line.extend(characters.next().map(|_| '…'));

@@ -16,6 +16,9 @@ const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
 const FREE_DISK_BYTES_MIN: u64 = 1_000_000_000;
 const QUESTION_AGE_MS_MAX: u64 = 60_000;
 
+/// Follows each message about a lost majority.
+pub const RECOVERY_ADVICE: &str = "if the missing machines are lost for good, see docs/operate/recovery.md";
+
 /// The latest measurements of one coordinator. Members are identified by their addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -61,7 +64,7 @@ impl Health {
             };
             warnings.insert(
                 "majority lost".to_owned(),
-                format!("nothing is decided until more than half of the coordinators are back{awaited}"),
+                format!("nothing is decided until more than half of the coordinators are back{awaited}; {RECOVERY_ADVICE}"),
             );
         }
         for address in &self.away {

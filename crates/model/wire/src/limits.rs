@@ -420,6 +420,12 @@ pub const PEER_QUEUE_MAX: usize = 4096;
 pub const CONCLUSION_CHARS_MAX: usize = 600;
 /// The maximum number of remarks in a conclusion. The longest conclusion then fits in a frame.
 pub const CONCLUSION_REMARKS_MAX: usize = 24;
+/// The maximum number of searches whose bounds a conclusion or a job's progress has.
+pub const SEARCHES_SHOWN_MAX: usize = 8;
+/// The maximum size of the hits that a bound lists, as text. They fit in one remark with the bound.
+pub const BOUND_HITS_BYTES_MAX: usize = 200;
+/// The maximum size of the statement that goes on from a bound. It fits in one remark.
+pub const BOUND_CONTINUATION_BYTES_MAX: usize = 500;
 
 /// The maximum number of cores that a worker names and screens.
 pub const CORES_MAX: usize = 2048;

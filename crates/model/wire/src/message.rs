@@ -376,6 +376,9 @@ pub enum Request {
         /// its entries, and the outcomes.
         #[serde(default)]
         certified: bool,
+        /// With `certified`, whether a running job with searches gives its results so far.
+        #[serde(default)]
+        interim: bool,
     },
     /// Fetches the certificate of a job's decided tasks. The response is [`Response::Certificate`], followed
     /// by its bytes.

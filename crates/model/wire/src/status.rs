@@ -80,6 +80,15 @@ pub struct JobProgress {
     /// What the running search has found so far. Only the leader knows it.
     #[serde(default)]
     pub search: Option<Box<SearchProgress>>,
+    /// The same for a few more of the job's unfinished searches.
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    pub other_searches: Box<[SearchProgress]>,
+    /// Whether an open job gets its tasks stage by stage, so that `permille` says nothing of what is left.
+    #[serde(default)]
+    pub open_ended: bool,
+    /// Whether other jobs have the workers for now. That needs nobody's attention.
+    #[serde(default)]
+    pub queued: bool,
 }
 
 /// What the accepted outcomes of a search's first tasks say.
@@ -102,7 +111,7 @@ pub struct SearchProgress {
 }
 
 impl SearchProgress {
-    /// Says in one line what is found and settled, as in `2 hits so far: 1093, 3511; settled up to p = 5000`.
+    /// Says in one line what is settled and found, as in `settled up to p = 5000; 2 hits so far: 1093, 3511`.
     #[must_use]
     pub fn describe(&self) -> String {
         let found = self.count.map(|count| {
@@ -117,7 +126,7 @@ impl SearchProgress {
             (None, Some(point)) => format!("settled up to {point}"),
             (None, None) => "the first values are not settled".to_owned(),
         };
-        let parts: Vec<String> = found.into_iter().chain([settled]).collect();
+        let parts: Vec<String> = [settled].into_iter().chain(found).collect();
         // The texts come from the coordinator.
         parts.join("; ").replace(char::is_control, "")
     }
@@ -329,13 +338,27 @@ impl JobProgress {
             waiting: None,
             paused: false,
             search: None,
+            other_searches: Box::default(),
+            open_ended: false,
+            queued: false,
         }
     }
 
     /// Returns whether `permille` is known to say nothing about the time left.
     #[must_use]
     pub fn is_open_ended(&self) -> bool {
-        self.search.as_ref().is_some_and(|search| search.grows)
+        self.open_ended || self.searches().any(|search| search.grows)
+    }
+
+    /// Returns the unfinished searches, beginning with the one that has advanced last.
+    pub fn searches(&self) -> impl Iterator<Item = &SearchProgress> {
+        self.search.as_deref().into_iter().chain(&self.other_searches)
+    }
+
+    /// Returns whether tasks wait for something other than their turn, or the end of a pause.
+    #[must_use]
+    pub fn is_stuck(&self) -> bool {
+        !self.state.is_over() && self.waiting.is_some() && !self.paused && !self.queued
     }
 
     /// The number of tasks that have a verdict or need none.

@@ -2,7 +2,7 @@
 
 use std::{error::Error, path::PathBuf, process::ExitCode};
 
-use wire::refusal::Refusal;
+use wire::{health::RECOVERY_ADVICE, refusal::Refusal};
 
 pub use cli::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSED, UNREACHABLE};
 use cli::{IncompleteTlsArgs, secret::SecretError};
@@ -46,7 +46,7 @@ pub enum CommandError {
          key before you repeat it"
     )]
     ProposalUnanswered { key: String, reason: String },
-    #[error("{0}; {FIND_ADVICE}")]
+    #[error("{0}; {FIND_ADVICE}; {RECOVERY_ADVICE}")]
     Leaderless(NoLeader),
     /// A file operation failed.
     #[error("cannot {action} {}: {source}", path.display())]

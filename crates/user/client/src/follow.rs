@@ -14,6 +14,7 @@ use transport::Backoff;
 use wire::{
     conclusion::Conclusion,
     ids::JobId,
+    refusal::{Refusal, RefusalCode},
     status::{JobProgress, JobState},
 };
 
@@ -22,12 +23,13 @@ use super::{
     display::{Display, LINE_INTERVAL},
     held_value::HeldValue,
     job_file::{self, CheckedJob},
+    job_name::short,
     report::BallotFiles,
     result::temp_file_error,
     results_folder::{self, JobPhase, PendingCertificate, ResultSource, ValueSummary, WrittenResults},
     summary,
 };
-use crate::exit::{CommandError, DONE, FALSE, INCOMPLETE};
+use crate::exit::{CommandError, DONE, FALSE, INCOMPLETE, REFUSED};
 
 /// The delay before requesting the results again. A coordinator that has decided every task may still be
 /// fetching an outcome.
@@ -83,6 +85,8 @@ pub struct Follower {
     is_early_possible: bool,
     /// Set once this command has seen the job that it submitted add a stage.
     growth: Option<&'static GrowthWording>,
+    /// Whether a search of the job has shown a bound.
+    has_bound: bool,
 }
 
 impl Follower {
@@ -110,6 +114,7 @@ impl Follower {
             told: None,
             is_early_possible: true,
             growth: None,
+            has_bound: false,
         }
     }
 
@@ -146,6 +151,11 @@ impl Follower {
         self.growth
     }
 
+    /// Returns whether a search of the job has shown a bound.
+    pub fn has_bound(&self) -> bool {
+        self.has_bound
+    }
+
     /// Follows the job until it is finished and writes its results. Reconnects if the connection breaks.
     /// Cancel-safe: the directory holds either complete results or none.
     ///
@@ -157,7 +167,8 @@ impl Follower {
         self.finish(watched?).await
     }
 
-    /// Writes the results of a finished job and prints a summary. Reconnects if the connection breaks.
+    /// Writes the results of a finished job, or the bounds of a running one, and prints a summary.
+    /// Reconnects if the connection breaks.
     ///
     /// # Errors
     /// If no coordinator answers, or the results cannot be written.
@@ -173,6 +184,15 @@ impl Follower {
             Delivery::Folder if self.quiet => println!("{}", summary::to_json(&written, after)),
             Delivery::Folder => print!("{}", summary::closing_text(&written)),
             Delivery::Value => {}
+        }
+        if written.report.status == JobState::Running {
+            let id = short(self.id);
+            eprintln!(
+                "job {id} is still running or paused, so this is not its last result; `coordinator watch {id}` follows \
+                 it, `coordinator resume {id}` ends a pause, and `coordinator abandon {id}` stops it"
+            );
+            // Scripts wait for the end of a job by this code.
+            return Ok(ExitCode::from(REFUSED));
         }
         if let Some(assessment) = &written.assessment
             && let Some(reason) = assessment.refusal()
@@ -205,6 +225,7 @@ impl Follower {
             self.growth = Some(wording);
             self.print_note(wording.beginning);
         }
+        self.has_bound |= progress.searches().any(|search| search.settled.is_some());
         self.display.show(progress);
     }
 
@@ -213,9 +234,14 @@ impl Follower {
     }
 
     async fn write(&mut self, client: &Client) -> Result<TimedResults, CommandError> {
-        match self.finalise(client).await? {
-            Some(finalised) => Ok(finalised),
-            None => self.collect(client, JobPhase::Over).await,
+        if let Some(finalised) = self.finalise(client).await? {
+            return Ok(finalised);
+        }
+        match self.collect(client, JobPhase::Over, ResultTiming::Now).await {
+            Err(CommandError::Refused(Refusal { code: RefusalCode::NotFinished, .. })) => {
+                self.collect(client, JobPhase::Over, ResultTiming::Interim).await
+            }
+            collected => collected,
         }
     }
 
@@ -289,7 +315,7 @@ impl Follower {
     /// Tries to write the results early. Returns `false` if the coordinator is not ready and the caller
     /// should retry.
     async fn collect_early(&mut self, client: &Client) -> Result<bool, CommandError> {
-        match self.collect(client, JobPhase::Decided).await {
+        match self.collect(client, JobPhase::Decided, ResultTiming::Now).await {
             Ok(written) => {
                 self.written = Some(written);
                 Ok(true)
@@ -305,9 +331,14 @@ impl Follower {
     }
 
     /// Writes the results and prints the answer.
-    async fn collect(&mut self, client: &Client, phase: JobPhase) -> Result<TimedResults, CommandError> {
+    async fn collect(
+        &mut self,
+        client: &Client,
+        phase: JobPhase,
+        timing: ResultTiming,
+    ) -> Result<TimedResults, CommandError> {
         let (stream, certificate) =
-            client.result_and_certificate(self.id, self.plan(), ResultTiming::Now, self.ballot_files).await?;
+            client.result_and_certificate(self.id, self.plan(), timing, self.ballot_files).await?;
         self.collect_arrived(client, stream, certificate, phase).await
     }
 

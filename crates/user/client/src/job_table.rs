@@ -8,7 +8,7 @@ use wire::{
     thousands::counted,
 };
 
-use crate::{headline::in_colour, job_name::short, load_text::rates_text};
+use crate::{headline::in_colour, job_name::short, load_text::rates_text, summary::printable};
 
 /// Formats the jobs as a table. The newest comes last, closest to the prompt.
 pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
@@ -24,15 +24,12 @@ pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
     for job in &jobs {
         let kind = job.conclusion.as_ref().map(|conclusion| conclusion.kind);
         text.push_str(&job_line(job_cells(job), &job.owner, kind));
-        for line in job.conclusion.iter().flat_map(details) {
+        for line in job.conclusion.iter().flat_map(details).chain(search_lines(&job.progress)) {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "{:<14}{line}", "");
         }
         if !job.rates.is_empty() {
             let _ = writeln!(text, "{:<14}rate: {}", "", rates_text(&job.rates));
-        }
-        if let Some(search) = &job.progress.search {
-            let _ = writeln!(text, "{:<14}{}", "", search.describe());
         }
         if job.progress.superfluous > 0 {
             let tasks = counted(job.progress.superfluous, "task");
@@ -40,6 +37,8 @@ pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
         }
         if let Some(waiting) = &job.progress.waiting {
             let _ = writeln!(text, "{:<14}waiting: {waiting}", "");
+        } else if job.progress.queued {
+            let _ = writeln!(text, "{:<14}takes turns with other jobs", "");
         }
         if !job.outvoted.is_empty() {
             let _ = writeln!(text, "{:<14}outvoted: {}", "", job.outvoted.join(", "));
@@ -57,6 +56,19 @@ fn details(conclusion: &Conclusion) -> Vec<String> {
     let Conclusion { kind, sentence, remarks, .. } = conclusion.clone().bounded();
     let is_good = matches!(kind, ConclusionKind::Holds | ConclusionKind::Value);
     (!is_good).then_some(sentence).into_iter().chain(remarks).collect()
+}
+
+/// Says how far each unfinished search has come. If there are several, each line names its statement.
+fn search_lines(progress: &JobProgress) -> Vec<String> {
+    let mut searches: Vec<_> = progress.searches().collect();
+    if let [only] = searches[..] {
+        return vec![only.describe()];
+    }
+    searches.sort_by_key(|search| &search.statement);
+    searches
+        .iter()
+        .map(|search| format!("{}, in `{}`", search.describe(), printable(&search.statement)))
+        .collect()
 }
 
 /// Returns whether tables list a job by default. A question is listed only while it is running
@@ -78,13 +90,16 @@ pub fn job_cells(job: &JobStatus) -> [String; 9] {
         short(job.job),
         job.name.clone(),
         match &job.conclusion {
+            Some(Conclusion { kind: ConclusionKind::Undecided, bounds, .. }) if !bounds.is_empty() => {
+                "up to a bound".to_owned()
+            }
             Some(conclusion) => conclusion.kind.to_string(),
             None if progress.state.is_over() => "not read yet".to_owned(),
             None => String::new(),
         },
         if progress.paused { "paused".to_owned() } else { progress.state.to_string() },
         // The ballots that have come may all be complete, while the vote waits for more.
-        if is_running && progress.permille < 1000 {
+        if is_running && progress.permille < 1000 && !progress.is_open_ended() {
             format!("{}%", progress.permille / 10)
         } else {
             String::new()

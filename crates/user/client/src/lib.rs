@@ -238,12 +238,14 @@ pub enum ResultTiming {
     /// As soon as the job has a result. Requesting it while a long job runs lets most of the response be
     /// prepared in the meantime.
     WhenFinished,
+    /// Immediately. A running job with searches gives its results so far.
+    Interim,
 }
 
 impl ResultTiming {
     fn timeout(self) -> Duration {
         match self {
-            Self::Now => PREPARATION_TIMEOUT,
+            Self::Now | Self::Interim => PREPARATION_TIMEOUT,
             Self::WhenFinished => Duration::MAX,
         }
     }
@@ -792,8 +794,16 @@ impl Client {
     /// # Errors
     /// As [`Client::request`].
     pub async fn result(&self, job: JobId, file: bool) -> Result<ResultStream, CommandError> {
-        let stream =
-            self.open(Request::Result { job, file, brief: true, awaited: false, certified: false }).await?;
+        let stream = self
+            .open(Request::Result {
+                job,
+                file,
+                brief: true,
+                awaited: false,
+                certified: false,
+                interim: false,
+            })
+            .await?;
         ResultStream::begin(&self.connection(), stream, PREPARATION_TIMEOUT).await
     }
 
@@ -812,8 +822,9 @@ impl Client {
     ) -> Result<(ResultStream, Result<CertificateStream, CommandError>), CommandError> {
         let file = plan.is_none();
         let awaited = timing == ResultTiming::WhenFinished;
+        let interim = timing == ResultTiming::Interim;
         let mut stream =
-            self.open(Request::Result { job, file, brief: true, awaited, certified: true }).await?;
+            self.open(Request::Result { job, file, brief: true, awaited, certified: true, interim }).await?;
         let result = match accepted(stream.reader.require_within(timing.timeout()).await?)? {
             Response::Job { submitted_bytes, file_bytes } => {
                 match certified::receive(
@@ -850,6 +861,20 @@ impl Client {
     ) -> Result<results_folder::WrittenResults, CommandError> {
         let (stream, certificate) =
             self.result_and_certificate(job, None, ResultTiming::Now, BallotFiles::All).await?;
+        self.write_results(job, stream, Some(certificate), folder).await
+    }
+
+    /// Like [`Client::results_into`], but also takes a running job in which a search has a bound.
+    ///
+    /// # Errors
+    /// As [`Client::results_into`].
+    pub async fn interim_results_into(
+        &self,
+        job: JobId,
+        folder: &Path,
+    ) -> Result<results_folder::WrittenResults, CommandError> {
+        let (stream, certificate) =
+            self.result_and_certificate(job, None, ResultTiming::Interim, BallotFiles::All).await?;
         self.write_results(job, stream, Some(certificate), folder).await
     }
 

@@ -9,6 +9,7 @@
 pub mod certificate;
 mod report_file;
 mod stages;
+mod unfinished;
 
 use std::{
     collections::BTreeMap,
@@ -29,7 +30,13 @@ use job::{
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
 use report_file::PendingReport;
 use user_files::kinds::run_outputs::{OUTPUTS_DIR, OutputWriter, WrittenOutputs};
-use wire::{conclusion::Conclusion, ids::JobId, job_work::JobSubject, refusal::Refusal};
+use wire::{
+    conclusion::Conclusion,
+    ids::JobId,
+    job_work::JobSubject,
+    refusal::{Refusal, RefusalCode},
+    status::JobState,
+};
 
 use super::{Client, ResultStream, certificate::CertificateStream, result::ListedOutcome};
 use crate::exit::CommandError;
@@ -80,6 +87,8 @@ pub struct WrittenResults {
     /// `None` unless the job has `outputs`.
     pub outputs: Option<WrittenOutputs>,
     pub assessment: Option<Box<dyn Assessment>>,
+    /// The number of statements that the job which goes on from the bounds begins at their start.
+    pub(crate) repeated_statements: u64,
     /// `None` if the job cannot add stages.
     pub growth_wording: Option<&'static GrowthWording>,
     /// The report of each stage that the job has added.
@@ -227,6 +236,7 @@ pub async fn collect(
         receive_outcomes(&mut stream, plan, sinks, folder).await?;
     let reading = assembler.reading(&mut value).map_err(failed)?;
     let assessment = assembler.assessment();
+    let remainder = assembler.remainder();
     let counts = assembler.finish(&mut value).map_err(failed)?;
     let value_form = plan.value_form();
     let has_failed_items = plan.may_have_failed_items() && counts.refused > 0;
@@ -248,12 +258,21 @@ pub async fn collect(
     };
     let conclusion = conclude(&reading, &value, &pending.report.vote_ending());
     let report = pending.write(&conclusion, create(partial.path(), REPORT_FILE)?).map_err(failed)?;
+    let repeated_statements = remainder.as_ref().map_or(0, |remainder| remainder.repeated);
+    match remainder.filter(|_| !conclusion.bounds.is_empty()) {
+        Some(remainder) => unfinished::write(partial.path(), &stream.text, remainder).map_err(failed)?,
+        None if report.status == JobState::Running => return Err(without_bound(job)),
+        None => {}
+    }
     fs::write(partial.path().join(JOB_FILE), stream.text.as_bytes()).map_err(failed)?;
     if let Some(certificate) = certificate {
         certificate.finish().await?;
     }
     let stage_readings = stages::write_values(partial.path(), &stream.text, plan, &of_stages)?;
     let stages = stages::write_votes(partial.path(), plan, stream.stage_reports, &stage_readings, &value)?;
+    if outcomes_at.is_some() {
+        unfinished::remove_outdated(folder, &report, reading.outcomes()).map_err(failed)?;
+    }
     let moved_aside = move_aside(folder).map_err(failed)?;
     fs::rename(partial.keep(), folder).map_err(failed)?;
     Ok(WrittenResults {
@@ -270,11 +289,19 @@ pub async fn collect(
         subject: plan.subject(),
         value_form,
         assessment,
+        repeated_statements,
         growth_wording: plan.growth_wording(),
         stages,
         stage_readings,
         outcomes_at,
     })
+}
+
+fn without_bound(job: JobId) -> CommandError {
+    let reason = format!(
+        "job {job} is still running, and no search in it has a bound; `coordinator status` shows its progress"
+    );
+    CommandError::Refused(Refusal { code: RefusalCode::NotFinished, reason })
 }
 
 /// What remains of a job's outcomes once they are written.

@@ -1,9 +1,13 @@
 //! Formats the output of `submit` and `result`: first the answer and where the results are, then who voted and
 //! who dissented.
 
-use std::{fmt::Write as _, time::Duration};
+use std::{fmt::Write as _, path::PathBuf, time::Duration};
 
-use job::{Assessment, plan::ValueForm, strict_toml::quoted};
+use job::{
+    Assessment,
+    plan::{Remainder, ValueForm},
+    strict_toml::quoted,
+};
 use record::report::{AuditsReport, Dissent, DissenterReport, JobReport};
 use serde_json::{Value, json};
 use user_files::kinds::run_outputs::OUTPUTS_DIR;
@@ -11,6 +15,7 @@ use wire::{
     conclusion::{Conclusion, ConclusionKind},
     history::RETIRED_RESULT_FIELD,
     ids::JobId,
+    status::JobState,
     thousands::{counted, with_commas},
 };
 
@@ -70,6 +75,9 @@ pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration) -> Value {
     if let Some(assessment) = written.assessment.as_deref() {
         summary[assessment.json_key()] = assessment_json(assessment);
     }
+    if let Some(path) = continuing_job(written) {
+        summary["continue"] = json!(path);
+    }
     if let Some(growth) = GrowthReport::of(written) {
         summary[growth.wording.noun] = growth.to_json();
     }
@@ -91,7 +99,26 @@ pub fn assessment_json(assessment: &dyn Assessment) -> Value {
 /// Says how the stages of the job have ended, or else how to find out more. Empty if there is nothing to say.
 pub(crate) fn closing_text(written: &WrittenResults) -> String {
     let ending = GrowthReport::of(written).map(|growth| growth.sentence());
-    ending.or_else(|| written.assessment.as_ref()?.advice()).map(|line| line + "\n").unwrap_or_default()
+    let advice = ending.or_else(|| written.assessment.as_ref()?.advice()).or_else(|| way_on(written));
+    advice.map(|line| line + "\n").unwrap_or_default()
+}
+
+/// Returns the file of the job that goes on from the bounds, if there are any.
+fn continuing_job(written: &WrittenResults) -> Option<PathBuf> {
+    (!written.conclusion.bounds.is_empty()).then(|| written.folder.join(Remainder::JOB_FILE))
+}
+
+fn way_on(written: &WrittenResults) -> Option<String> {
+    let mut path = continuing_job(written)?.display().to_string();
+    if path.contains(|sign: char| !sign.is_alphanumeric() && !"/._-".contains(sign)) {
+        path = format!("'{}'", path.replace('\'', r"'\''"));
+    }
+    let condition = if written.report.status == JobState::Running { " if you stop this job" } else { "" };
+    let repeated = match written.repeated_statements {
+        0 => String::new(),
+        count => format!(", with {} from the start", counted(count, "expression")),
+    };
+    Some(format!("to go on{condition}{repeated}: coordinator submit {path}"))
 }
 
 fn proof_text(assessment: &dyn Assessment) -> String {
@@ -216,6 +243,9 @@ fn value_text(written: &WrittenResults) -> String {
         }
         ValueSummary::Removed(why) => {
             format!("no value: {why}\nwritten: {}", folder.join(REPORT_FILE).display())
+        }
+        _ if !written.conclusion.bounds.is_empty() => {
+            format!("written: {}, {}", folder.join(Remainder::BOUNDS_FILE).display(), path.display())
         }
         ValueSummary::Line(line) if !is_in_conclusion(line, written) => {
             format!("value: {line}\nwritten: {}", path.display())

@@ -56,6 +56,10 @@ struct JobSelections {
     /// The jobs that do not wait come first, and among them the oldest.
     running: FirstOfMany<JobStatus>,
     waiting: FirstOfMany<JobStatus>,
+    /// The waiting jobs that are neither paused nor queued behind others.
+    stuck: FirstOfMany<JobStatus>,
+    /// The open jobs with a dispute, in which nobody is outvoted yet.
+    in_dispute: FirstOfMany<JobStatus>,
     /// Of the open jobs and those of the last day.
     disputed: FirstOfMany<JobStatus>,
     /// Of the jobs of the last day.
@@ -136,6 +140,10 @@ fn select_jobs(known: &KnownJobs) -> JobSelections {
     JobSelections {
         running: FirstOfMany::of(running),
         waiting: FirstOfMany::of(chosen(jobs::is_waiting)),
+        stuck: FirstOfMany::of(chosen(|job| job.progress.is_stuck())),
+        in_dispute: FirstOfMany::of(chosen(|job| {
+            jobs::is_open(job) && jobs::is_disputed(job) && job.outvoted.is_empty()
+        })),
         disputed: FirstOfMany::of(chosen(jobs::is_disputed)),
         ended_badly: FirstOfMany::of(chosen(jobs::has_ended_badly)),
         finished: FirstOfMany::of(finished).first,

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from mmap import mmap
 from typing import Any, NamedTuple
 
+from .bounds import describe_bounds
 from .digests import derive, in_bundle, root_of
 from .encoding import decode, demand, encode
 from .expressions import plan_lines
@@ -565,8 +566,10 @@ def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable
         unchecked = ""
     if job.trusted_workers:
         compared += "trusted workers carry every accepted task; "
+    bounds = describe_bounds(job.lines, job.stages, held) if job.lines else ""
+    ending = f"ended {job.state}" if job.state else "still running"
     return (
-        f"job {job.name} ({job.id.hex()}): {job.accepted} of {len(job.tasks)} tasks "
-        f"accepted, {len(held)} outcomes here, {drops}{stages}ended {job.state}; "
+        f"{bounds}job {job.name} ({job.id.hex()}): {job.accepted} of {len(job.tasks)} tasks "
+        f"accepted, {len(held)} outcomes here, {drops}{stages}{ending}; "
         f"{unchecked}{compared}{describe_signer(coordinator, retired, trusted)}"
     )

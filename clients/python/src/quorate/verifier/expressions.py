@@ -36,6 +36,8 @@ class Lines:
     """By task, the place in that batch and the number in the job of each line that may request a scan."""
     looking: list[LookingLine]
     """The lines with tasks of their own that look on if they are refused."""
+    scanning: dict[int, range]
+    """The tasks of each line that is cut into scans from its text."""
 
     @property
     def may_grow(self) -> bool:
@@ -60,6 +62,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
     texts: list[str] = []
     requesting: dict[int, list[tuple[int, int]]] = {}
     looking: list[LookingLine] = []
+    scanning: dict[int, range] = {}
     # Of what the last task has room for, in eighths of a text and of a byte.
     texts_left = bytes_left = 0
     for line in _lines_of(table, file):
@@ -78,7 +81,8 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
             own = []
             may_request = False
         if own:
-            looking += _looking_lines(text, keys, len(texts) - 1, range(len(tasks), len(tasks) + len(own)))
+            indices = scanning[len(texts) - 1] = range(len(tasks), len(tasks) + len(own))
+            looking += _looking_lines(text, keys, len(texts) - 1, indices)
             tasks += own
             texts_left = 0
             continue
@@ -100,7 +104,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
         fields.extend(answers)
         if kind == "Expressions" and keys.work != 1:
             fields.append(keys.work)
-    return Lines(keys, tasks, texts, requesting, looking)
+    return Lines(keys, tasks, texts, requesting, looking, scanning if has_scans else {})
 
 
 def _check_keys(table: dict[str, Any], limits: dict[str, int]) -> None:
@@ -132,4 +136,4 @@ def _scan_tasks(text: str, keys: Keys, earlier_tasks: int) -> list[Task]:
 def _looking_lines(text: str, keys: Keys, number: int, tasks: range) -> list[LookingLine]:
     """Return the line that has these tasks, if it looks on after a refusal."""
     scan = scan_of(text, keys.dialect) if keys.answers >= LOOKING_ON_SINCE else None
-    return [LookingLine(number, tasks, scan.sides)] if scan and scan.search == "for" else []
+    return [LookingLine(number, tasks, scan.sides)] if scan and scan.form == "for" else []

@@ -63,7 +63,7 @@ class Request(NamedTuple):
     @property
     def box(self) -> list[range]:
         """The values of each side."""
-        return [range(_number(first), _number(last) + 1) for first, last in self.sides]
+        return [range(number_of(first), number_of(last) + 1) for first, last in self.sides]
 
     @property
     def positions(self) -> int:
@@ -88,7 +88,7 @@ class Span(NamedTuple):
     def read(cls, fields: list[Any]) -> "Span":
         """Decode one."""
         request, first, last, length = fields
-        span = cls(Request(*request), _number(first), _number(last), length)
+        span = cls(Request(*request), number_of(first), number_of(last), length)
         demand(span.first <= span.last < span.first + _STAGE_TASKS_MAX * length, "a stage has no tasks, or too many")
         return span
 
@@ -101,7 +101,8 @@ class Span(NamedTuple):
         return [range(start, min(start + self.length, self.last + 1)) for start in range(self.first, self.last + 1, self.length)]
 
 
-def _number(encoded: bytes) -> int:
+def number_of(encoded: bytes) -> int:
+    """Read a value or a position, which has 16 bytes."""
     return int.from_bytes(encoded, "big", signed=True)
 
 
@@ -134,7 +135,8 @@ def step_tasks(action: Action, text: str, keys: Keys) -> list[Task]:
     ]
 
 
-def _task_count(action: Action) -> int:
+def task_count(action: Action) -> int:
+    """Count the tasks of a step."""
     if "Resume" in action or "LookOn" in action:
         return 1
     span = Span.read(action["Terms"] if "Terms" in action else action["Points"][0])
@@ -161,7 +163,7 @@ class WaitingLines:
             self._take_scans(outcomes)
         start = 0
         for line, action in stage["Lines"] if stage else []:
-            end = start + _task_count(action)
+            end = start + task_count(action)
             self._advance(line, outcomes[start:end])
             start = end
         self._stages += 1
@@ -172,7 +174,7 @@ class WaitingLines:
             answers = (outcomes[index] or {}).get("Answers", [])
             for place, line in lines:
                 if place < len(answers) and "Needs" in answers[place]:
-                    self._lines[line] = _line_steps(answers[place]["Needs"], self._keys)
+                    self._lines[line] = line_steps(answers[place]["Needs"], self._keys)
                     self._advance(line, None)
 
     def _take_scans(self, outcomes: list[Outcome]) -> None:
@@ -189,7 +191,7 @@ class WaitingLines:
         size = tasks = 0
         for line, action in self._actions.items():
             size += len(encode([line, action]))
-            tasks += _task_count(action)
+            tasks += task_count(action)
             if steps and (size > _STAGE_BYTES_MAX or tasks > _STAGE_TASKS_MAX):
                 break
             steps.append([line, action])
@@ -207,7 +209,8 @@ class WaitingLines:
             self._actions[line] = action
 
 
-def _line_steps(first_request: list[Any], keys: Keys) -> Steps:
+def line_steps(first_request: list[Any], keys: Keys) -> Steps:
+    """Yield the steps of a line that has requested a scan."""
     request = Request(*first_request)
     known: list[Any] = []
     while len(known) < _REQUESTS_MAX:
@@ -231,7 +234,7 @@ def _look_on_steps(request: list[Any] | None, sides: list[range], end: dict[str,
         case {"Refused": [[_, *_] as point, _]}:
             first = 0
             for place, side in enumerate(sides):
-                value = _number(point[place]) if place < len(point) else side.start
+                value = number_of(point[place]) if place < len(point) else side.start
                 first = first * (side.stop - side.start) + value - side.start
             yield {"LookOn": [request, wide(first), wide(math.prod(side.stop - side.start for side in sides) - 1)]}
     return None
@@ -250,20 +253,20 @@ def _scan_steps(request: Request, keys: Keys) -> Steps:
         parts = stretch.parts()
         starts = [carried]
         if request.passes == "RunningSums" and len(parts) > 1:
-            terms = _blocks_of(parts[:-1], (yield {"Terms": stretch._replace(last=parts[-2][-1]).written()}))
+            terms = blocks_of(parts[:-1], (yield {"Terms": stretch._replace(last=parts[-2][-1]).written()}))
             if terms is None or terms[-1][-1].end is not None:
                 return None if terms is None else [*blocks, terms[-1][-1]]
             for of_task in terms:
                 for block in of_task:
                     carried = added_sums(carried, block)
                 starts.append(carried)
-            skipped = sum(part[-1] < _number(request.lead_in) for part in parts[:-1])
+            skipped = sum(part[-1] < number_of(request.lead_in) for part in parts[:-1])
             del parts[:skipped], starts[:skipped]
         while parts:
             is_independent = request.passes == "Independent"
             count = len(parts) if is_independent else _fitting(starts)
             span = stretch._replace(first=parts[0][0], last=parts[count - 1][-1])
-            points = _blocks_of(parts[:count], (yield {"Points": [span.written(), [] if is_independent else starts[:count]]}))
+            points = blocks_of(parts[:count], (yield {"Points": [span.written(), [] if is_independent else starts[:count]]}))
             if points is None:
                 return None
             blocks += (block for of_task in points for block in of_task)
@@ -292,7 +295,7 @@ def _stretch(request: Request, first: int, keys: Keys) -> Span:
         least = task_positions
     else:
         least = _POSITIONS_MAX
-    lead_in = _number(request.lead_in)
+    lead_in = number_of(request.lead_in)
     counted = max(first - lead_in, 0)
     length = min(lead_in + counted + max(least, growth * counted), request.positions, _POSITIONS_MAX) - first
     if request.passes == "InOrder":
@@ -313,12 +316,18 @@ def _fitting(starts: list[Any]) -> int:
     return len(starts)
 
 
-def _blocks_of(parts: list[range], outcomes: list[Outcome]) -> list[list[Block]] | None:
+def block_positions(part: range) -> list[range]:
+    """Return the positions of each block of the task that has these positions."""
+    length = (len(part) - 1) // _BLOCKS_MAX + 1
+    return [part[start : start + length] for start in range(0, len(part), length)]
+
+
+def blocks_of(parts: list[range], outcomes: list[Outcome]) -> list[list[Block]] | None:
     """Return the blocks of each task, up to the first that has an end. Return None if one before that is missing."""
     found = []
     for part, outcome in zip(parts, outcomes, strict=True):
         blocks = [Block(*fields) for fields in (outcome or {}).get("Scan", [])]
-        expected = len(part[:: (len(part) - 1) // _BLOCKS_MAX + 1])
+        expected = len(block_positions(part))
         if not blocks or len(blocks) > expected or any(block.end for block in blocks[:-1]):
             return None
         found.append(blocks)

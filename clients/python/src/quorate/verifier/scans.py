@@ -49,8 +49,9 @@ class Scan(NamedTuple):
     """A statement that is cut into tasks from its text alone."""
 
     sides: list[range]
-    search: str | None = None
-    """`for` or `find`, unless it is a reducer."""
+    form: str
+    """`for`, `find`, or the name of its reducer."""
+    variables: list[str]
     roundings: tuple[str, ...] = ()
     """The statements for the floor and the ceiling of the value that it is compared with."""
 
@@ -69,19 +70,25 @@ def scan_of(text: str, dialect: Dialect) -> Scan | None:
         return None
     if head.search:
         is_static = not has_searches or _is_static(head.header, parser.reducers(), known)
-        return Scan(_box(head.header, known), search=head.search) if is_static else None
+        return Scan(_box(head.header, known), head.search, [variable.name for variable in head.header]) if is_static else None
     if body.sides is None:
-        sides = _shared_box(body, head, known, has_searches=has_searches)
-        return Scan(sides) if sides else None
+        return _shared_reducer(body, head, known, has_searches=has_searches)
     left, right = body.sides
     for reducer, value in ((left, right), (right, left)):
         if (has_searches and value.reducers | head.reducers) or _reducer_of(reducer.term, "first"):
             continue
-        if sides := _shared_box(reducer.term, head, known, has_searches=has_searches):
+        if scan := _shared_reducer(reducer.term, head, known, has_searches=has_searches):
             name = "_" * (1 + max(map(len, re.findall("_*", value.text))))
             texts = (f"{head.definitions}sum({name} in 0..=0: {rounding}({value.text}))" for rounding in ("floor", "ceil"))
-            return Scan(sides, roundings=tuple(texts))
+            return scan._replace(roundings=tuple(texts))
     return None
+
+
+def is_whole_reducer(text: str, name: str, dialect: Dialect) -> bool:
+    """Say whether the first header of a statement is that of a reducer of this name, which is all of the statement."""
+    parser = Parser(text, {}, dialect)
+    head = parser.head()
+    return not head.search and not head.reducers and _reducer_of(parser.body(head), name) is not None
 
 
 def check_bounds(header: list[Variable], known: list[Folded]) -> None:
@@ -115,11 +122,11 @@ def _reducer_of(term: Term, *names: str) -> Reducer | None:
     return detail if isinstance(detail, Reducer) and detail.name in names else None
 
 
-def _shared_box(term: Term, head: Head, known: list[Folded], *, has_searches: bool) -> list[range]:
-    """Return the sides of the box if the term is a reducer that is cut from the text, and none otherwise."""
+def _shared_reducer(term: Term, head: Head, known: list[Folded], *, has_searches: bool) -> Scan | None:
+    """Return the scan if the term is a reducer that is cut from the text."""
     reducer = _reducer_of(term, *_SIZES_MIN)
     if reducer is None or (reducer.name in STOPPING_REDUCERS and not has_searches):
-        return []
+        return None
     name, header, body, inner = reducer
     sides = _box(header, known)
     size = _size(header, known)
@@ -131,7 +138,7 @@ def _shared_box(term: Term, head: Head, known: list[Folded], *, has_searches: bo
         and (name not in STOPPING_REDUCERS or _positions(sides) <= LONG_SCAN_TASKS * TASK_POSITIONS_MAX)
         and (body.is_truth or is_integer(body, header, head.constants, known))
     )
-    return sides if is_shared else []
+    return Scan(sides, name, [variable.name for variable in header]) if is_shared and sides else None
 
 
 def _is_static(header: list[Variable], inner: frozenset[str], known: list[Folded]) -> bool:
@@ -196,5 +203,5 @@ def scan_tasks(text: str, scan: Scan, keys: Keys, earlier_tasks: int) -> list[Ta
     length = -(-positions // wanted)
     parts = [(text, first, min(first + length, positions) - 1) for first in range(0, positions, length)]
     parts += [(rounding, 0, 0) for rounding in scan.roundings]
-    hits = keys.hits if scan.search == "find" else 0
+    hits = keys.hits if scan.form == "find" else 0
     return [{"Scan": [keys.agree_digits, part, wide(first), wide(last), keys.work, hits]} for part, first, last in parts]

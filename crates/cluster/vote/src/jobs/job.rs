@@ -88,6 +88,8 @@ pub struct Job {
     pub(crate) last_used_us: Option<u64>,
     /// When a worker was last known to be computing for this job.
     pub(crate) served_ms: u64,
+    /// Whether a worker has computed for it under this leader.
+    pub(crate) was_served: bool,
     /// How many tasks have a verdict or were dropped.
     pub(crate) decided: u64,
     /// How many of those were dropped and not accepted. They are no part of the job's work.
@@ -129,6 +131,7 @@ impl Job {
             is_light_question: light_question.is_some(),
             last_used_us: None,
             served_ms: now_ms,
+            was_served: false,
             task_count: tasks.count(),
             growth: if has_sequel { Growth::Possible } else { Growth::Complete },
             prerequisites: 0,

@@ -53,6 +53,7 @@ impl Machine {
         let more_us = total_us.wrapping_sub(issued.charged_us).cast_signed();
         issued.charged_us = total_us;
         job.served_ms = now_ms;
+        job.was_served = true;
         if more_us != 0 {
             self.schedule.charge(replica.job, job, more_us);
         }

@@ -347,6 +347,7 @@ impl Machine {
             permille: u16::try_from(permille).unwrap_or(0),
             waiting,
             paused: job.is_paused,
+            queued: !job.is_paused && screening.activity != ScreeningActivity::Running,
             ..self.state.job(id)?.progress(job.task_count())
         })
     }

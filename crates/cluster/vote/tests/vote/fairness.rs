@@ -260,6 +260,7 @@ fn a_question_bypasses_busy_workers_and_a_blocked_job_reports_its_blocker() {
     cluster.run_for(10);
     let busy = cluster.machine.busy_with(waiting, cluster.now_ms).expect("it waits");
     assert_eq!((busy.job, busy.workers, busy.left_ms), (big, 3, Some(90_000)));
+    assert!(!busy.takes_turns, "it has had no turn");
     assert_eq!(cluster.machine.busy_with(big, cluster.now_ms), None);
 
     cluster.submit(JobLoad { weight: Weight::Light, task_ms: 50_000, ..endless_job(1) });
@@ -267,6 +268,19 @@ fn a_question_bypasses_busy_workers_and_a_blocked_job_reports_its_blocker() {
         cluster.submit(JobLoad { weight: Weight::Question, tasks: 1, task_ms: 1, ..endless_job(1) });
     cluster.run_for(1);
     assert_eq!(cluster.accepted(question), 1);
+}
+
+#[test]
+fn a_job_takes_turns_unless_one_of_higher_priority_has_the_workers() {
+    for (priority, takes_turns) in [(Priority::Normal, true), (Priority::High, false)] {
+        let mut cluster = FairnessCluster::new(1);
+        let first = cluster.submit(JobLoad { task_ms: 5000, ..endless_job(1) });
+        cluster.run_for(1);
+        cluster.submit(JobLoad { task_ms: 3_600_000, priority, ..endless_job(1) });
+        cluster.run_for(30);
+        let busy = cluster.machine.busy_with(first, cluster.now_ms).expect("the other job has the workers");
+        assert_eq!(busy.takes_turns, takes_turns);
+    }
 }
 
 #[test]

@@ -514,6 +514,30 @@ pub(crate) trait Assembler: fmt::Debug {
     fn assessment(&self) -> Option<Box<dyn Assessment>> {
         None
     }
+
+    /// Returns what is left after the last task, if an unfinished search has a bound.
+    fn remainder(&self) -> Option<Remainder> {
+        None
+    }
+}
+
+/// What the unfinished searches of a job have settled, and the work that is left.
+#[derive(Debug)]
+pub struct Remainder {
+    /// The content of [`Remainder::BOUNDS_FILE`]: a line for each search.
+    pub bounds: String,
+    /// The work of a job that goes on from the bounds, and answers all that has no answer.
+    pub work: Work,
+    /// The content of [`Remainder::STATEMENTS_FILE`], which that work reads.
+    pub statements: String,
+    /// The number of those statements that begin at their start.
+    pub repeated: u64,
+}
+
+impl Remainder {
+    pub const BOUNDS_FILE: &str = "bounds.txt";
+    pub const STATEMENTS_FILE: &str = "continue.txt";
+    pub const JOB_FILE: &str = "continue.toml";
 }
 
 /// What a job has found out about the thing that it tests. It displays as the job's value.
@@ -577,6 +601,11 @@ pub(crate) trait GrowthRule: fmt::Debug + Send + Sync {
 
     /// Bounds the stages that a ledger or a certificate can make a reader plan. The rule derives no more.
     fn stages_max(&self) -> usize;
+
+    /// Returns whether the stages may go on without an end.
+    fn is_endless(&self) -> bool {
+        false
+    }
 
     /// Returns whether a stage follows only after a refusal.
     fn is_exceptional(&self) -> bool {

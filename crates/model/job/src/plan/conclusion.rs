@@ -47,7 +47,9 @@ impl OutcomeReading {
         }
         let mut conclusion = self.of_kind.clone();
         if let Some(gap) = self.describe_gap(vote) {
-            if matches!(conclusion.kind, ConclusionKind::DoesNotHold | ConclusionKind::PartlyFailed) {
+            let has_failure =
+                matches!(conclusion.kind, ConclusionKind::DoesNotHold | ConclusionKind::PartlyFailed);
+            if has_failure {
                 conclusion.remarks.insert(0, gap);
             } else {
                 let (kind, word) = match vote.failed {
@@ -57,10 +59,20 @@ impl OutcomeReading {
                 };
                 conclusion.kind = kind;
                 conclusion.sentence = format!("{word}: {gap}");
+                if is_led_by_bound(&conclusion) {
+                    conclusion.remarks.insert(0, gap);
+                }
             }
         }
+        tell_bounds(&mut conclusion, vote.state);
         conclusion.remarks.extend(vote.unchecked.clone());
         conclusion.bounded()
+    }
+
+    /// The number of tasks whose outcome was read.
+    #[must_use]
+    pub fn outcomes(&self) -> u64 {
+        self.outcomes
     }
 
     /// Returns whether the outcome of an accepted task was not at hand.
@@ -93,6 +105,25 @@ impl OutcomeReading {
         }
         (!causes.is_empty()).then(|| causes.join(", and "))
     }
+}
+
+fn is_led_by_bound(conclusion: &Conclusion) -> bool {
+    conclusion.kind == ConclusionKind::Undecided && !conclusion.bounds.is_empty()
+}
+
+/// Puts the bounds before all remarks. The first replaces the sentence, unless that tells of a failure.
+fn tell_bounds(conclusion: &mut Conclusion, state: JobState) {
+    let mut sentences = Vec::new();
+    for bound in &conclusion.bounds {
+        sentences.push(bound.sentence.clone());
+        // A running job goes on by itself.
+        let continuation = bound.continuation.as_ref().filter(|_| state != JobState::Running);
+        sentences.extend(continuation.map(|statement| format!("the rest of that search is `{statement}`")));
+    }
+    if is_led_by_bound(conclusion) {
+        conclusion.sentence = sentences.remove(0);
+    }
+    conclusion.remarks.splice(..0, sentences);
 }
 
 /// Returns the conclusion of a job whose outcomes cannot be read, for the given reason.

@@ -32,7 +32,10 @@ use crate::{
     task::Task,
 };
 
-pub use crate::value::{AnswerCounts, ValueForm};
+pub use crate::{
+    kinds::traits::Remainder,
+    value::{AnswerCounts, ValueForm},
+};
 pub use conclusion::{OutcomeReading, VoteEnding, unknown_conclusion};
 pub use replay::{StageCheck, StageReplay};
 pub use result::{PushError, ResultAssembler};

@@ -10,7 +10,7 @@ use wire::codec::DecodeError;
 
 use super::{OutcomeReading, Plan};
 use crate::{
-    kinds::traits::{Assembler, Assessment},
+    kinds::traits::{Assembler, Assessment, Remainder},
     outcome::Outcome,
     value::{AnswerClass, AnswerCounts, ValueWriter},
 };
@@ -174,6 +174,12 @@ impl<'p> ResultAssembler<'p> {
     #[must_use]
     pub fn assessment(&self) -> Option<Box<dyn Assessment>> {
         self.assembler.assessment()
+    }
+
+    /// Returns what is left to do, if an unfinished search has a bound. Call it after [`ResultAssembler::reading`].
+    #[must_use]
+    pub fn remainder(&self) -> Option<Remainder> {
+        self.assembler.remainder()
     }
 
     /// Writes the rest of the value, and returns what the outcomes say. The remaining tasks count as undecided.

@@ -66,6 +66,12 @@ impl Plan {
         self.growth_rule.as_ref().is_some_and(|rule| !rule.is_exceptional())
     }
 
+    /// Returns whether stages may follow without an end.
+    #[must_use]
+    pub fn is_endless(&self) -> bool {
+        self.growth_rule.as_ref().is_some_and(|rule| rule.is_endless())
+    }
+
     /// The words for the stages, or `None` if the commands do not speak of them.
     #[must_use]
     pub fn growth_wording(&self) -> Option<&'static GrowthWording> {

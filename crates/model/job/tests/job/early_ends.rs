@@ -181,9 +181,9 @@ fn a_strip_places_parts_and_hits_and_takes_no_hits_of_another_search() {
 fn the_view_shows_the_hits_and_what_is_settled_until_the_search_ends() {
     let find = plan(&["find n in 0..40: n % 12 == 11"], Version::Seventh);
     let expected = [
-        "0 hits so far; settled up to n = 9",
-        "1 hit so far: 11; settled up to n = 19",
-        "2 hits so far: 11, 23; settled up to n = 29",
+        "settled up to n = 9; 0 hits so far",
+        "settled up to n = 19; 1 hit so far: 11",
+        "settled up to n = 29; 2 hits so far: 11, 23",
         "",
     ];
     assert_eq!(viewed(&find, &[0, 1, 2, 3], |n| hit_if(n % 12 == 11, n)), expected);
@@ -206,7 +206,7 @@ fn the_view_settles_nothing_beyond_an_unsettled_point_and_lists_few_hits() {
     };
     let said = viewed(&find, &[0, 1, 2], block_at).pop().expect("three tasks");
     assert!(
-        said.starts_with("29 hits so far: 0, 1, 2, ") && said.ends_with(", …; settled up to n = 13"),
+        said.starts_with("settled up to n = 13; 29 hits so far: 0, 1, 2, ") && said.ends_with(", …"),
         "{said}"
     );
     assert_eq!(said.matches(", ").count(), SEARCH_HITS_SHOWN_MAX);

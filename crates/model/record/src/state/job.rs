@@ -435,9 +435,8 @@ impl JobFacts {
             dissenting_ballots: self.dissents,
             corrections: self.corrections,
             permille: u16::try_from(self.decided().min(tasks) * 1000 / tasks.max(1)).unwrap_or(1000),
-            waiting: None,
-            paused: false,
-            search: None,
+            open_ended: self.end.is_none() && self.extended_tasks > 0,
+            ..JobProgress::starting()
         }
     }
 }

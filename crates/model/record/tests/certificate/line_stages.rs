@@ -59,11 +59,11 @@ fn signed(value: i128) -> SignedBytes {
 
 /// What the invented workers do.
 #[derive(Clone, Copy, Default)]
-struct Workers {
+pub(crate) struct Workers {
     /// The number of bytes by which each carried value and each integer term is longer than it needs to be.
-    padding: usize,
+    pub(crate) padding: usize,
     /// They cannot compute the points of the task that has this position.
-    failing_position: Option<u128>,
+    pub(crate) failing_position: Option<u128>,
 }
 
 impl Workers {
@@ -195,15 +195,15 @@ fn answer(text: &str, batch: &Batch) -> Answer {
 }
 
 #[derive(Clone)]
-struct GrowingJob {
-    scenario: JobScenario,
+pub(crate) struct GrowingJob {
+    pub(crate) scenario: JobScenario,
     outcomes: Vec<Option<Outcome>>,
     workers: Workers,
 }
 
 impl GrowingJob {
     /// Returns the job once its first tasks are decided.
-    fn begin(keys: &str, lines: &str, workers: Workers) -> Self {
+    pub(crate) fn begin(keys: &str, lines: &str, workers: Workers) -> Self {
         Self::begin_in(Version::NEWEST, keys, lines, workers)
     }
 
@@ -258,7 +258,7 @@ impl GrowingJob {
     }
 
     /// Adds and computes the stages that follow, until `is_reached` holds of the first step of the next one.
-    fn until(mut self, is_reached: impl Fn(&LineAction) -> bool) -> Self {
+    pub(crate) fn until(mut self, is_reached: impl Fn(&LineAction) -> bool) -> Self {
         while let Some(steps) = self.next_steps().filter(|steps| !is_reached(&steps[0].action)) {
             self.extend(steps);
             self.vote();
@@ -266,7 +266,7 @@ impl GrowingJob {
         self
     }
 
-    fn ended(mut self, state: JobState) -> JobScenario {
+    pub(crate) fn ended(mut self, state: JobState) -> JobScenario {
         self.scenario.outcomes.resize(usize::try_from(self.scenario.plan.tasks()).expect("few"), None);
         self.scenario.over(state);
         self.scenario

@@ -1,6 +1,7 @@
 //! Tests what a valid job certificate proves, and that the verifier detects every change to one.
 
 mod audits;
+mod bounds;
 mod falsified;
 mod inputs;
 mod key_changes;

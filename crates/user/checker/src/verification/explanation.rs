@@ -51,6 +51,7 @@ impl CertificateCheck {
                 OutputFiles::Uncompared => json!({ "compared": false }),
                 OutputFiles::Same { folder, files } => json!({ "compared": true, "folder": folder, "files": files }),
             },
+            "bounds_file": self.bounds_file,
             "claim": null,
             "rechecked_tasks": self.rechecked.as_ref().map(|rechecked| rechecked.tasks),
             "newer_answers": self.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(VersionChanges::to_json),
@@ -66,10 +67,16 @@ impl CertificateCheck {
         object
     }
 
-    fn limits(&self) -> [&'static str; 4] {
-        let mut limits = LIMITS;
+    fn limits(&self) -> Vec<&'static str> {
+        let mut limits = LIMITS.to_vec();
         if self.is_screening {
             limits[0] = SCREENING_LIMIT;
+        }
+        if !self.conclusion.bounds.is_empty() {
+            limits.insert(0, "that a search has no further hit or counterexample beyond its bound");
+            if self.findings.over.is_none() {
+                limits.insert(1, "that no worker has objected since: the job was still running");
+            }
         }
         limits
     }
@@ -155,7 +162,7 @@ fn not_proven(verified: &CertificateCheck) -> Vec<String> {
         .into_iter()
         .chain(unchecked_drops)
         .chain(unanswered)
-        .chain(verified.limits().map(str::to_owned))
+        .chain(verified.limits().into_iter().map(str::to_owned))
         .collect()
 }
 
@@ -185,6 +192,11 @@ fn assessment_sentences(proven: &ProvenAssessment, conclusion: &Conclusion) -> V
 fn proven(verified: &CertificateCheck) -> Vec<String> {
     let found = &verified.findings;
     let mut sentences = vec![task_counts(found)];
+    sentences.extend(verified.conclusion.bounds.iter().map(|bound| {
+        format!("expression {} has {}, with no gap from {} on", bound.expression, bound.finding, bound.from)
+    }));
+    sentences
+        .extend(verified.bounds_file.iter().map(|path| format!("{} has the proven bounds", path.display())));
     if verified.is_screening {
         sentences.push("each report was signed by the worker that the job lists for it".to_owned());
     } else if let (Some(quorum), Some(together)) = (found.quorum_min, found.wrong_together_min) {

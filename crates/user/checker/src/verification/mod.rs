@@ -1,6 +1,7 @@
 //! Checks a job's certificate, and explains what it does and does not prove.
 
 mod assessment;
+mod bounds;
 mod data;
 mod explanation;
 mod extraction;
@@ -89,6 +90,8 @@ pub struct CertificateCheck {
     /// The number of the stage whose value that file is, if it is not the job's.
     value_stage: Option<usize>,
     output_files: OutputFiles,
+    /// The file that has the proven bounds, if one was compared.
+    bounds_file: Option<PathBuf>,
     /// Present if every accepted task was recomputed.
     rechecked: Option<Rechecked>,
     /// Present with `--sample`.
@@ -219,6 +222,7 @@ impl CertificateCheck {
             let shown = path.display();
             return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
         }
+        let bounds_file = bounds::compare(&assembler, &findings, options)?;
         let output_files = conclude_outputs(outputs, &plan, options)?;
         if let Some(folder) = &options.extract {
             let files = counted(extraction::write(&spec, &plan, folder)?, "file");
@@ -256,6 +260,7 @@ impl CertificateCheck {
             value: compared,
             value_stage,
             output_files,
+            bounds_file,
             rechecked,
             sample,
             plain: plain_report,

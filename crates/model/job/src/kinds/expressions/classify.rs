@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use expression::{
-    CompletedLine, ErrorKind, ParseError, Statement, is_integer_expression, needs_later_dialect, parse_basic,
-    parse_scan,
+    CompletedLine, ErrorKind, ParseError, ScanSource, Statement, is_integer_expression, needs_later_dialect,
+    parse_basic, parse_scan,
 };
 use wire::limits::{QUICK_EXPRESSION_BYTES_MAX, TASK_BYTES_MAX};
 
@@ -58,6 +58,14 @@ pub(super) fn has_header(text: &str) -> bool {
     memchr::memchr_iter(b'i', bytes).any(|at| {
         bytes.get(at + 1) == Some(&b'n') && !is_in_word(at.checked_sub(1)) && !is_in_word(Some(at + 2))
     })
+}
+
+/// Returns whether `text` searches a range without an end. Most lines need not be parsed for that.
+pub(super) fn is_endless(text: &str) -> bool {
+    let lacks_end =
+        |rest: &str| [":", ",", "if", "with"].iter().any(|next| rest.trim_start().starts_with(next));
+    text.split("..").skip(1).any(lacks_end)
+        && ScanSource::parse(text).is_ok_and(|source| source.has_endless_search())
 }
 
 /// Renders the expression with the error marked, for display under the message.

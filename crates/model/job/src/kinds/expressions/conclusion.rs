@@ -1,7 +1,7 @@
 //! Supplies the part of a list of expressions to the job's conclusion. The worst class of answers leads, and
 //! every other class that is neither true nor a value gets a remark.
 
-use std::{collections::BTreeMap, fmt};
+use std::{collections::BTreeMap, fmt, ops::Range};
 
 use wire::{
     conclusion::{AnswerCounts, Conclusion, ConclusionKind},
@@ -96,6 +96,8 @@ pub(super) struct LineGroups {
     /// The first few notes.
     notes: Vec<LineNote>,
     noted_lines: u64,
+    /// The runs of lines without an answer, counted from 0.
+    pub(super) unanswered: Vec<Range<u64>>,
     /// The number of hits of the last line that the cluster shared.
     hits: Option<u64>,
 }
@@ -126,6 +128,12 @@ impl LineGroups {
             answer: answer.to_string(),
         });
         group.count += 1;
+        if class == AnswerClass::Undecided {
+            match self.unanswered.last_mut().filter(|run| run.end + 1 == self.lines) {
+                Some(run) => run.end = self.lines,
+                None => self.unanswered.push(self.lines - 1..self.lines),
+            }
+        }
         if let Some(note) = note {
             self.add_note(note, expression);
         }

@@ -27,6 +27,10 @@ impl GrowthRule for RequestRule {
         !self.0.has_requesting_line()
     }
 
+    fn is_endless(&self) -> bool {
+        self.0.has_endless_search
+    }
+
     fn stages_max(&self) -> usize {
         LINE_STAGES_MAX
     }

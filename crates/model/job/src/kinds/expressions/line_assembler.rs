@@ -18,12 +18,13 @@ use super::{
     packed_strings::PackedStrings,
     shared_line::{LineAnswer, LineJoin},
     split::{ExpressionSplit, SplitUnit, UnitKind},
+    unfinished_lines::UnfinishedLines,
     waiting_lines::WaitingLines,
 };
 use crate::{
     kinds::{
         Outcome, Stage,
-        traits::{Assembler, StageDeriver},
+        traits::{Assembler, Remainder, StageDeriver},
     },
     value::{AnswerClass, ValueWriter},
 };
@@ -44,6 +45,7 @@ pub(super) struct LineAssembler<'p> {
     waiting: WaitingLines,
     held: HeldAnswers,
     groups: LineGroups,
+    unfinished: UnfinishedLines,
 }
 
 /// The answers to the last lines so far.
@@ -68,6 +70,7 @@ impl<'p> LineAssembler<'p> {
             waiting: WaitingLines::new(Arc::clone(split)),
             held: HeldAnswers::default(),
             groups: LineGroups::default(),
+            unfinished: UnfinishedLines::default(),
         }
     }
 
@@ -117,6 +120,7 @@ impl<'p> LineAssembler<'p> {
             return Ok(());
         }
         self.unit += 1;
+        self.unfinished.add(unit.first_expression, join.unfinished_search());
         if self.waiting.has_line(unit.first_expression) {
             self.held.push(None, "", None);
             return Ok(());
@@ -201,13 +205,20 @@ impl Assembler for LineAssembler<'_> {
                 }
                 None => self.waiting.take_answer(number),
             };
+            self.unfinished.add(number, self.waiting.unfinished_search(number));
             self.write(&answer, written, value)?;
         }
         Ok(())
     }
 
     fn conclusion(&self, counts: &AnswerCounts) -> Conclusion {
-        self.groups.conclusion(counts)
+        let mut conclusion = self.groups.conclusion(counts);
+        self.unfinished.add_bounds_to(&mut conclusion, self.split);
+        conclusion
+    }
+
+    fn remainder(&self) -> Option<Remainder> {
+        self.unfinished.remainder(&self.groups.unanswered, self.split)
     }
 }
 

@@ -39,6 +39,7 @@ mod scanned;
 mod search_marks;
 mod search_range;
 mod search_view;
+mod settled_prefix;
 mod shared_line;
 mod source;
 mod split;
@@ -46,6 +47,7 @@ mod stage_tasks;
 mod stretches;
 mod total;
 mod uncertainty;
+mod unfinished_lines;
 mod waiting_lines;
 
 use std::{any::Any, sync::Arc};

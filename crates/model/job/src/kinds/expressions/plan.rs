@@ -200,6 +200,10 @@ impl TaskList for ExpressionPlan {
     fn excerpts(&self, one: &Outcome, other: &Outcome) -> Option<[String; 2]> {
         let (Outcome::Answers(one), Outcome::Answers(other)) = (one, other) else { return None };
         let (one, other) = one.iter().zip(other).find(|(one, other)| one != other)?;
+        // The request for a scan is no answer that a user could compare.
+        if [one, other].iter().any(|answer| matches!(answer, Answer::Needs(_))) {
+            return None;
+        }
         let one = one.to_string();
         let other = other.to_string();
         // Answers may differ in a detail that is not printed.

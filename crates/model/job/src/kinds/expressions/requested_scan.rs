@@ -21,6 +21,7 @@ use super::{
     scan_task::ScanText,
     scan_value::CarriedValue,
     scanned::ScannedBlock,
+    settled_prefix::SettledPrefix,
     shared_line::{LineAnswer, PlanRules},
     stretches::Stretches,
 };
@@ -43,6 +44,7 @@ pub(super) struct RequestedScan {
     carried: Vec<CarriedValue>,
     has_gap: bool,
     join: BlockJoin,
+    prefix: SettledPrefix,
 }
 
 #[derive(Debug)]
@@ -96,6 +98,7 @@ impl RequestedScan {
             carried: Vec::new(),
             has_gap: false,
             join,
+            prefix: SettledPrefix::default(),
         });
         scan.begin_stretch(0);
         ScanState::Running(scan)
@@ -118,8 +121,10 @@ impl RequestedScan {
         if self.has_ended() {
             return;
         }
-        let blocks = match (self.action.task(number, &self.statement, self.rules), outcome) {
-            (StepTask::Scan(task), Outcome::Scan(blocks)) if task.check_shape(blocks).is_ok() => &blocks.0,
+        let (task, blocks) = match (self.action.task(number, &self.statement, self.rules), outcome) {
+            (StepTask::Scan(task), Outcome::Scan(blocks)) if task.check_shape(blocks).is_ok() => {
+                (task, &blocks.0)
+            }
             _ => return,
         };
         if number != self.received {
@@ -136,13 +141,23 @@ impl RequestedScan {
             for block in blocks {
                 self.join_block(block);
             }
+            self.prefix.add(&task, blocks);
             self.carried = blocks.last().map(|block| block.extras.carried.clone()).unwrap_or_default();
         }
     }
 
+    pub(super) fn prefix(&self) -> &SettledPrefix {
+        &self.prefix
+    }
+
+    /// Returns whether a needed task of the current step has no outcome so far.
+    pub(super) fn lacks_task(&self) -> bool {
+        self.has_gap || (!self.has_ended() && self.received != self.action.tasks())
+    }
+
     /// Ends the current step. Its tasks that were not added have no outcome.
     pub(super) fn end_step(mut self: Box<Self>) -> ScanState {
-        if !self.has_ended() && self.received != self.action.tasks() {
+        if self.lacks_task() {
             self.note_gap();
         }
         if self.has_gap || self.has_ended() {
@@ -240,6 +255,7 @@ impl RequestedScan {
 
     fn note_gap(&mut self) {
         self.has_gap = true;
+        self.prefix.add_missing();
         if let BlockJoin::Statement(join) = &mut self.join {
             join.add_missing();
         }

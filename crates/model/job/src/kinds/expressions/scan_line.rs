@@ -7,6 +7,7 @@ use super::{
     scan_description,
     scan_join::ScanJoin,
     scan_task::may_look_on,
+    settled_prefix::{SettledPrefix, SettledSearch},
     shared_line::{LineAnswer, LineJoin, SharedLine, WrittenLine},
 };
 use crate::{
@@ -52,7 +53,11 @@ impl SharedLine for ScanCut {
     }
 
     fn join(&self) -> Box<dyn LineJoin> {
-        Box::new(CutJoin { join: ScanJoin::new(self.scan().clone(), self.rules, false), cut: self.clone() })
+        Box::new(CutJoin {
+            join: ScanJoin::new(self.scan().clone(), self.rules, false),
+            cut: self.clone(),
+            prefix: SettledPrefix::default(),
+        })
     }
 }
 
@@ -69,19 +74,27 @@ fn rounding_name(part: &StatementPart) -> Option<&'static str> {
 struct CutJoin {
     cut: ScanCut,
     join: ScanJoin,
+    prefix: SettledPrefix,
 }
 
 impl LineJoin for CutJoin {
     fn add(&mut self, number: u64, outcome: Option<&Outcome>) {
         let part = self.cut.part(number);
-        if self.join.has_ended() && matches!(part, StatementPart::Positions(_)) {
+        let has_points = matches!(part, StatementPart::Positions(_));
+        if self.join.has_ended() && has_points {
             return;
         }
         let task = self.cut.scan_task(number);
         let blocks = match outcome {
             Some(Outcome::Scan(blocks)) if task.check_shape(blocks).is_ok() => &blocks.0,
-            _ => return self.join.add_missing(),
+            _ => {
+                self.prefix.add_missing();
+                return self.join.add_missing();
+            }
         };
+        if has_points {
+            self.prefix.add(&task, blocks);
+        }
         for block in blocks {
             match part {
                 StatementPart::Positions(_) => self.join.add_block(block),
@@ -89,6 +102,10 @@ impl LineJoin for CutJoin {
                 StatementPart::Ceiling => self.join.add_ceiling(&task, block),
             }
         }
+    }
+
+    fn unfinished_search(&self) -> Option<SettledSearch> {
+        self.prefix.lacks_task().then(|| self.prefix.search(0))?
     }
 
     fn answer(self: Box<Self>) -> LineAnswer {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use expression::{Goal, Scan};
 use wire::{
-    limits::{SEARCH_HITS_SHOWN_BYTES_MAX, SEARCH_HITS_SHOWN_MAX},
+    limits::{SEARCH_HITS_SHOWN_BYTES_MAX, SEARCH_HITS_SHOWN_MAX, SEARCHES_SHOWN_MAX},
     status::SearchProgress,
 };
 
@@ -81,6 +81,11 @@ impl SearchView {
                 search.progress.settled = Some(point_names::named(scan, &scan.point_at(*positions.end())));
             }
         }
+        let ends_at_last_hit =
+            scan.goal == Goal::Find && request_of(task).is_some_and(|request| request.is_open);
+        if ends_at_last_hit && search.progress.count >= Some(task.hits.into()) {
+            return;
+        }
         self.searches.push_back(search);
         if self.searches.len() > FOLLOWED_SEARCHES_MAX {
             self.searches.pop_front();
@@ -91,6 +96,11 @@ impl SearchView {
     #[must_use]
     pub fn progress(&self) -> Option<&SearchProgress> {
         self.searches.back().map(FollowedSearch::progress)
+    }
+
+    /// Returns a few of the other unfinished searches.
+    pub fn other_progress(&self) -> impl Iterator<Item = &SearchProgress> {
+        self.searches.iter().rev().take(SEARCHES_SHOWN_MAX).skip(1).map(FollowedSearch::progress)
     }
 
     /// Returns the unfinished search to which `task` belongs.

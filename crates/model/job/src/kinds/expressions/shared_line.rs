@@ -4,6 +4,7 @@ use std::fmt;
 
 use expression::Scan;
 
+use super::settled_prefix::SettledSearch;
 use crate::{
     answers::Version,
     kinds::{Outcome, Task},
@@ -85,6 +86,11 @@ pub(super) trait LineJoin: fmt::Debug + Send {
     /// Adds the outcome of task `number`, or `None` if it has none. The numbers ascend. Of a run of tasks without an
     /// outcome, only the last need be added.
     fn add(&mut self, number: u64, outcome: Option<&Outcome>);
+
+    /// Returns what the line has settled, if it is a search that lacks a task.
+    fn unfinished_search(&self) -> Option<SettledSearch> {
+        None
+    }
 
     fn answer(self: Box<Self>) -> LineAnswer;
 }

@@ -12,7 +12,7 @@ use wire::limits::{
 };
 
 use super::{
-    classify::{ExpressionClass, LineFault, classify, is_quick, syntax_fault},
+    classify::{ExpressionClass, LineFault, classify, is_endless, is_quick, syntax_fault},
     fault::ExpressionsFault,
     shared_line::{PlanRules, SharedLine},
     source::{ExpressionStore, SourceExpression},
@@ -78,6 +78,8 @@ pub(super) struct ExpressionSplit {
     pub(super) has_kernel: bool,
     /// Whether a line is refused only because the version of answers is not the newest.
     pub(super) needs_later_version: bool,
+    /// Whether a line searches a range without an end.
+    pub(super) has_endless_search: bool,
     /// The batches with a line that may request a scan, by their tasks, ascending.
     requesting_tasks: Vec<u32>,
     /// The first task of each shared line that looks on if it is refused, ascending.
@@ -104,6 +106,7 @@ impl ExpressionSplit {
             units: Vec::new(),
             has_kernel: false,
             needs_later_version: false,
+            has_endless_search: false,
             requesting_tasks: Vec::new(),
             looking_lines: Vec::new(),
             definitions: Definitions::new(rules.answers.dialect()),
@@ -275,6 +278,7 @@ impl ExpressionSplitter {
             ExpressionClass::Requesting => {
                 self.push_batched(found.cursor, &line.statement);
                 self.note_requesting_task();
+                self.split.has_endless_search = self.split.has_endless_search || is_endless(&line.statement);
             }
             ExpressionClass::OfLaterVersion => {
                 self.push_batched(found.cursor, &line.statement);

@@ -27,6 +27,7 @@ use super::{
     scan_join::ScanJoin,
     scan_task::ScanText,
     scanned::BlockEnd,
+    settled_prefix::{SettledPrefix, SettledSearch},
     shared_line::LineAnswer,
     split::ExpressionSplit,
 };
@@ -38,6 +39,8 @@ pub(super) struct WaitingLines {
     /// By their number among the job's expressions.
     waiting: BTreeMap<u32, WaitingLine>,
     answered: BTreeMap<u32, LineAnswer>,
+    /// For each line that is unfinished so far, what its last scan has settled, and the number of its earlier scans.
+    prefixes: BTreeMap<u32, (SettledPrefix, usize)>,
     /// The tasks and the line of each step of the current stage that is the line's next one, in order.
     running: Vec<(Range<u64>, u32)>,
     /// The last line that is cut from its text, and whose scan has met its end.
@@ -70,6 +73,7 @@ impl WaitingLines {
             split,
             waiting: BTreeMap::new(),
             answered: BTreeMap::new(),
+            prefixes: BTreeMap::new(),
             running: Vec::new(),
             ended_line: None,
             stages: 0,
@@ -84,6 +88,12 @@ impl WaitingLines {
             Some(WaitingLine { phase: LinePhase::LookingOn(looking), .. }) => looking.answer(),
             _ => self.answered.remove(&number).unwrap_or_else(LineAnswer::undecided),
         }
+    }
+
+    /// Returns what a line has settled, if it is unfinished. Call it after [`WaitingLines::take_answer`].
+    pub(super) fn unfinished_search(&self, number: u32) -> Option<SettledSearch> {
+        let (prefix, earlier_scans) = self.prefixes.get(&number)?;
+        prefix.search(*earlier_scans)
     }
 
     /// Returns whether a line that is cut from its text gets its answer from [`WaitingLines::take_answer`].
@@ -176,8 +186,19 @@ impl WaitingLines {
                 continue;
             };
             match phase {
-                LinePhase::Scanning(scan) => self.settle(number, statement, known, scan.end_step()),
-                LinePhase::Resuming(Some(answer)) => self.take_batched(number, statement, known, &answer),
+                LinePhase::Scanning(scan) => {
+                    let lacks_task = scan.lacks_task();
+                    self.prefixes.insert(number, (scan.prefix().clone(), known.len()));
+                    let state = scan.end_step();
+                    if !lacks_task && matches!(state, ScanState::Answered(_) | ScanState::LookingOn(_)) {
+                        self.prefixes.remove(&number);
+                    }
+                    self.settle(number, statement, known, state);
+                }
+                LinePhase::Resuming(Some(answer)) => {
+                    self.prefixes.remove(&number);
+                    self.take_batched(number, statement, known, &answer);
+                }
                 LinePhase::Resuming(None) => {}
                 LinePhase::LookingOn(looking) => {
                     self.answered.insert(number, looking.answer());
