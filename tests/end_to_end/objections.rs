@@ -78,9 +78,6 @@ fn a_slip_of_one_worker_is_a_dissent_once_others_have_compared() {
     let submitted = submit(&cluster);
     let waiting = || status(&cluster)["progress"]["waiting"].to_string();
     until(waiting, |reason| reason.contains("waits for another worker to compare"));
-    let early = cluster.run_client(&["result", "sums", "--out", "early"]);
-    assert_eq!(early.status.code(), Some(5), "{}", printed(&early));
-    assert!(!cluster.folder().join("early").exists(), "an open objection leaves no bound");
 
     let _bea = cluster.honest_workers(&["bea"]);
     let (code, output) = submitted.wait();
@@ -93,4 +90,29 @@ fn a_slip_of_one_worker_is_a_dissent_once_others_have_compared() {
     assert_eq!(cluster.worker_status("mallory")["dissents"], 1);
     succeeds(&run(command("coordinator").arg("verify").arg(cluster.folder().join("out"))));
     assert_ledger_holds(&cluster);
+}
+
+#[test]
+fn an_objection_withholds_the_bounds_of_all_lines() {
+    let mut cluster = Cluster::start();
+    let _mallory = slipping(&mut cluster, "mallory");
+    let _ada = cluster.honest_workers(&["ada"]);
+    // The `exists` delays the slip by some stages, so the first line has a bound by then.
+    let late_slip =
+        "exists(m in 1..: m > 10^7) and all(n in 1..=10^6: sum(k in 1..=n + 1: k) == (n - 1)*n/2)";
+    let lines = ["find n in 1..: n == 2", late_slip];
+    let text = format!("name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = {lines:?}\n");
+    let submitted = cluster.submit(&cluster.job_file("sums", &text));
+    let is_held = |progress: &Value| progress["waiting"].to_string().contains("another worker to compare");
+    let progress = until(|| status(&cluster)["progress"].clone(), is_held);
+    assert!(progress["accepted"].as_u64() > Some(2) && progress["search"].is_null(), "{progress}");
+
+    let early = cluster.run_client(&["result", "sums", "--out", "early"]);
+    assert_eq!(early.status.code(), Some(5), "{}", printed(&early));
+    assert!(!cluster.folder().join("early").exists());
+
+    succeeds(&cluster.run_client(&["abandon", "sums"]));
+    let (code, output) = submitted.wait();
+    assert_eq!((code, &last_json(&output)["conclusion"]["bounds"]), (Some(3), &Value::Null), "{output}");
+    assert!(!cluster.folder().join("out/bounds.txt").exists());
 }

@@ -64,7 +64,7 @@ fn the_rest_of_a_row_is_not_skipped() {
         rest("for a in 1..=9, b in 1..=10: a > 0", None, &[1..=9, 1..=10], &[]).as_deref(),
         Some("for a in 3..=9, b in 1..=10: a > 0")
     );
-    let text = "let f(x) = sum(k in 5..=x: k): find a in 1..=9, b in 1..=99: f(a) > b or b == 2";
+    let text = "let f(x) = max(k in 5..=x: k): find a in 1..=9, b in 1..=99: f(a) > b or b == 2";
     assert_eq!(
         rest(text, None, &[1..=9, 1..=99], &[]),
         Some(text.replace("f(a) > b or b == 2", "(a > 1 or a == 1 and b >= 26) and (f(a) > b or b == 2)"))

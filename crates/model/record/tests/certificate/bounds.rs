@@ -3,6 +3,7 @@
 use std::io;
 
 use job::{
+    answers::Version,
     expressions::{
         BlockEnd, LineAction, Refusal, RefusalKind, ScannedBlock, ScannedBlocks, Uncertainty, UnsettledPoints,
     },
@@ -55,7 +56,7 @@ fn outcome(task: &Task, fate: Fate) -> Outcome {
         }
         Unsettled => {
             block.unsettled =
-                Some(UnsettledPoints { count: 1, first: point, reason: Uncertainty::SidesAgree })
+                Some(UnsettledPoints { count: 1, first: point, reason: Uncertainty::SidesAgree });
         }
         Passed | Undecided | NoVerdict | NoOutcome => {}
     }
@@ -69,7 +70,7 @@ fn outcome(task: &Task, fate: Fate) -> Outcome {
 fn running(statement: &str, fates: &[Fate]) -> JobScenario {
     let text =
         format!("name = \"b\"\nkind = \"expressions\"\n[expressions]\ntasks = 5\ncheck = [{statement:?}]\n");
-    let mut scenario = JobScenario::begin(&text, None);
+    let mut scenario = JobScenario::with_version(&text, None, Version::NEWEST);
     scenario.outcomes = vec![None; usize::try_from(scenario.plan.tasks()).expect("few")];
     for (place, &fate) in fates.iter().enumerate().filter(|(_, fate)| **fate != NoVerdict) {
         let index = place as u64;
