@@ -19,7 +19,7 @@ use crate::{
         own_address,
         recovery::{address_before_recovery, returning},
     },
-    server::{self, ServeError, ServerOptions, state},
+    server::{self, ServeError, ServerOptions, room::ballast, state},
 };
 
 pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> {
@@ -39,6 +39,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     identity::create_directory(&state_dir).map_err(ServeError::state(&state_dir))?;
     // Lock the state directory before changing anything in it.
     let _lock = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
+    ballast::drop_if_full(&state_dir);
     if let Some(given) = &arguments.join {
         let token = Token::from_text(&secret::read(given)?);
         let token = token.map_err(|error| CommandError::Input(error.to_string()))?;
@@ -147,7 +148,12 @@ pub(super) fn settings(
         quarantines: !arguments.await_all_workers,
         ..Config::default()
     };
-    let options = ServerOptions { vote, keep_bytes: arguments.keep.0, remove_after: arguments.remove_after };
+    let options = ServerOptions {
+        vote,
+        keep_bytes: arguments.keep.0,
+        keep_ledger: arguments.keep_ledger,
+        remove_after: arguments.remove_after,
+    };
     let replace_after_ms = u64::try_from(arguments.replace_after.as_millis()).unwrap_or(u64::MAX);
     Ok(CoordinatorSettings {
         listen: arguments.listen,

@@ -2,7 +2,7 @@
 //! transfers of the files that the ledger refers to.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, OnceLock, PoisonError, RwLock,
         atomic::{AtomicBool, Ordering},
@@ -30,7 +30,7 @@ use wire::{
     health::Health,
     identity::{NodeId, SecretKey},
     key_request::{KeyRequest, KeyResponse},
-    limits::GROUP_MEMBERS_MAX,
+    limits::{ENTRY_LEVEL, GROUP_MEMBERS_MAX},
     merkle::TreeRoot,
     message::{BlobName, Hello, Introduction, Request, Welcome},
     peer::{GossipMessage, PeerStatus, RosterEntry},
@@ -54,6 +54,7 @@ use crate::server::{
     local_ledger::LocalLedger,
     member_group::{AdmittedPeer, MemberChangeError, MemberFuture, MemberGroup, RotationError},
     outcomes::AcceptedOutcomes,
+    room::RoomGate,
 };
 
 /// The maximum number of concurrent requests per member.
@@ -100,10 +101,13 @@ pub(super) struct MemberService {
     join_requests: mpsc::Sender<()>,
     pub(super) role: watch::Receiver<CoordinatorRole>,
     pub(super) health: watch::Sender<Health>,
+    room: RoomGate,
     /// Whether the last answer of every other member said that it can decode the entries about units.
     pub(super) members_read_units: AtomicBool,
     /// Whether the last answer of some member said that it cannot decode the entries about participants.
     pub(super) has_member_without_participants: AtomicBool,
+    /// The entry level that each other member has last named. One that is away and has never answered has 0.
+    pub(super) entry_levels: watch::Sender<BTreeMap<u64, u32>>,
     roster: KnownRoster,
     /// Serves the links of peers. It is that of the last term in which this coordinator has led.
     pub(super) links: watch::Sender<Option<LinkServer>>,
@@ -133,8 +137,10 @@ impl MemberService {
             join_requests,
             role,
             health: watch::Sender::default(),
+            room: RoomGate::default(),
             members_read_units: AtomicBool::new(false),
             has_member_without_participants: AtomicBool::new(false),
+            entry_levels: watch::Sender::default(),
             roster,
             links: watch::Sender::new(None),
         })
@@ -216,6 +222,10 @@ impl MemberService {
                 let source = standby::StandbySource { ledger, outcomes, progress: self.disk.progress() };
                 return standby::follow(&mut stream, copy, awaited_bytes, connection, source).await;
             }
+            Opening::Request(Request::Health) if is_member => {
+                stream.writer.feed(&wire::message::Response::Health(self.health().into())).await?;
+                return Ok(stream.writer.finish().await?);
+            }
             Opening::Request(Request::Ledger) if is_member => {
                 return client_link::send_ledger(&mut stream, self.disk.reader()).await;
             }
@@ -294,16 +304,20 @@ impl MemberService {
         GroupResponse::Probed {
             now_ms: unix_now_ms(),
             moved_to: moved.map(|moved| moved.address),
+            disk: self.health.borrow().disk,
             reads_units: true,
             reads_participants: true,
+            entry_level: ENTRY_LEVEL,
             tcp: self.tcp.own_tcp(),
         }
     }
 
     /// Returns whether a joining member's ledger is a prefix of the local one. It is not if that member has run
-    /// standalone since copying it.
+    /// standalone since copying it. One that ends among the expired entries will be replaced.
     async fn has_prefix(&self, ledger: TreeRoot) -> bool {
-        cosigning::root(self.disk.reader(), ledger.size).await == Some(ledger)
+        cosigning::compare(self.disk.reader(), ledger)
+            .await
+            .is_some_and(|found| found != cosigning::TreeComparison::Differs)
     }
 
     /// Adds a member that already has a copy of the ledger.
@@ -656,8 +670,18 @@ impl MemberGroup for MemberService {
         self.health.borrow().clone()
     }
 
+    fn room(&self) -> &RoomGate {
+        &self.room
+    }
+
     fn none_rejects_participants(&self) -> bool {
         !self.has_member_without_participants.load(Ordering::Relaxed)
+    }
+
+    fn entry_level(&self) -> Option<u32> {
+        let others = self.group().map(|group| other_members(&group)).unwrap_or_default();
+        let levels = self.entry_levels.borrow();
+        others.iter().try_fold(ENTRY_LEVEL, |lowest, member| Some(lowest.min(*levels.get(&member.number)?)))
     }
 
     fn all_read_units(&self) -> bool {

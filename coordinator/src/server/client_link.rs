@@ -134,7 +134,9 @@ pub(crate) async fn serve(
         let answer = task::boxed(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => {
-                    match handle_request(&mut stream, request, &connection, &long_streams, &shared).await {
+                    let handled =
+                        handle_request(&mut stream, request, &connection, &long_streams, &shared).await;
+                    match handled.map_err(|error| name_expiry(error, &shared)) {
                         Err(ClientRequestError::Refused(refusal)) => {
                             finish(&mut stream, &refusal.to_response(reads_codes)).await
                         }
@@ -167,6 +169,24 @@ pub(crate) async fn serve(
                 _ = async { stop.cancelled().await; watched.closed().await } => {}
             }
         }));
+    }
+}
+
+/// Makes sure that the client is told of an expiry, and not of an absent job or a broken stream.
+fn name_expiry(error: ClientRequestError, shared: &ServerContext) -> ClientRequestError {
+    match error {
+        ClientRequestError::Ledger(error)
+        | ClientRequestError::Certificate(CertificateError::Ledger(error))
+            if error.is_expiry() =>
+        {
+            RequestRefusal::Ledger(error).into()
+        }
+        ClientRequestError::Refused(RequestRefusal::UnknownJob(job)) => {
+            let expired = shared.group.as_ref().and_then(|group| group.health().expiry.expired);
+            let remark = expired.and_then(|expired| expired.remark_on_job(&job.to_string()));
+            remark.map_or(error, |remark| RequestRefusal::JobMayHaveExpired(remark).into())
+        }
+        error => error,
     }
 }
 
@@ -323,8 +343,9 @@ async fn handle_request(
         }
         Request::RotateKey => rotate_key(connection, shared).await?,
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
-        Request::FollowLedger { copy, awaited_bytes, reads_units, reads_participants } => {
-            let _counted = shared.followers.count_standby(KnownEntries { reads_units, reads_participants });
+        Request::FollowLedger { copy, awaited_bytes, reads_units, reads_participants, entry_level } => {
+            let _counted =
+                shared.followers.count_standby(KnownEntries { reads_units, reads_participants, entry_level });
             let ledger = shared.ledger.clone();
             let progress = shared.progress.clone();
             let source = standby::StandbySource { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
@@ -336,6 +357,7 @@ async fn handle_request(
             return followed;
         }
         Request::Propose { key, value, if_version } => {
+            shared.room.pace(value.len() as u64).await;
             agreed::propose(Proposal { key, value: Some(value), if_version }, requester, shared).await?
         }
         Request::Delete { key, if_version } => {
@@ -360,6 +382,9 @@ async fn handle_request(
         Request::Participant(request) => {
             return Box::pin(participants::serve_participant(stream, request, client, long_streams, shared))
                 .await;
+        }
+        Request::Locks(request) => {
+            return Box::pin(participants::serve_locks(stream, request, requester, shared)).await;
         }
         Request::Prefix(request) => {
             return Box::pin(participants::serve_prefix(stream, request, requester, long_streams, shared))
@@ -556,8 +581,12 @@ async fn submit(
     if submission.plan.is_screening() && !shared.admission.is_owner(origin.client) {
         return Err(RequestRefusal::OperatorScreening.into());
     }
+    shared.room.pace(job_bytes).await;
     submission.pieces = pieces::hold(&submission.plan, shared).await?;
     if let (Some(digest), Some(text)) = (submission.submitted.file, submission.file.clone()) {
+        // A job that is submitted again after a broken connection needs no room.
+        let is_stored = shared.ledger.files().store().is_held(&digest);
+        let _claim = if is_stored { None } else { Some(shared.claim_upload(text.len()).await?) };
         let files = shared.ledger.files().clone();
         // The file can be 256 MiB, so share the buffer instead of copying it.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));

@@ -22,7 +22,7 @@ use wire::{
     status::MemberStatus,
 };
 
-use super::files::RestoreFileError;
+use super::{files::RestoreFileError, room::RoomGate};
 
 pub type MemberFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
@@ -149,11 +149,16 @@ pub trait MemberGroup: Send + Sync {
 
     fn health(&self) -> Health;
 
+    fn room(&self) -> &RoomGate;
+
     /// Returns whether every other member has said that it can decode the entries about units.
     fn all_read_units(&self) -> bool;
 
     /// Returns whether no other member has said that it cannot decode the entries about participants.
     fn none_rejects_participants(&self) -> bool;
+
+    /// Returns the lowest [entry level](wire::limits::ENTRY_LEVEL) of the members, or `None` while a first answer is awaited.
+    fn entry_level(&self) -> Option<u32>;
 
     /// Starts transferring the leadership to the member at `address`.
     ///

@@ -16,11 +16,12 @@ use serde::{Deserialize, Serialize};
 use wire::{
     digest::Digest,
     head::{ProvenEntry, SignedHead},
+    locks::LockRequest,
     status::{MemberStatus, WorkerStatus},
 };
 
 use super::{
-    AnyObject, load_metrics,
+    AnyObject, load_metrics, lock_metrics,
     metrics::{self, ExtraMetrics},
     peer_metrics, shard_metrics,
     state::{ApiResult, ApiState},
@@ -73,11 +74,13 @@ async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
         results_usage: client.disk_usage().await.ok(),
     };
     let health = client.health().await.map(|health| metrics::health_text(&health));
+    let locks = client.locks(LockRequest::List(None)).await.map(|places| lock_metrics::text(&places));
     let fleet = shared.fleet.recent(&shared.cluster).await.ok();
     Ok(metrics::text(&view, &rest)
         + &metrics::warnings_text(&view.health.warnings(), false)
         + &load_metrics::text(&view)
         + &peer_metrics::text(&view.peers)
+        + &locks.unwrap_or_default()
         + &shard_metrics::text(&client.shards(None).await.unwrap_or_default())
         + &metrics::units_text(fleet.as_deref())
         + &health.unwrap_or_default())
@@ -158,6 +161,34 @@ pub(super) async fn peers(State(shared): State<ApiState>) -> ApiResult<Json<Vec<
         ClusterReading::Outage(outage) if !outage.view.peers.is_empty() => outage.view.peers.clone(),
         _ => shared.cluster.view(JobScope::Recent).await?.peers.clone(),
     }))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct CoordinatorDisk {
+    /// None for the coordinator that answers.
+    address: Option<String>,
+    /// The space that the ledger takes.
+    ledger_bytes: u64,
+    /// The part of it that is free for new entries.
+    reusable_bytes: u64,
+    /// The space that new work may still take.
+    room_bytes: u64,
+    /// The limit on the ledger, and what has expired. Known only for the coordinator that answers.
+    expiry: Option<wire::expiry::ExpiryStatus>,
+}
+
+pub(super) async fn disks(State(shared): State<ApiState>) -> ApiResult<Json<Vec<CoordinatorDisk>>> {
+    let view = shared.cluster.view(JobScope::Recent).await?;
+    let own = view.health.disk.iter().map(|disk| (None, disk));
+    let others = view.health.member_disks.iter().map(|(address, disk)| (Some(address.clone()), disk));
+    let rows = own.chain(others).map(|(address, disk)| CoordinatorDisk {
+        expiry: address.is_none().then(|| view.health.expiry.clone()),
+        address,
+        ledger_bytes: disk.ledger_bytes,
+        reusable_bytes: disk.reusable_bytes,
+        room_bytes: disk.room_bytes(),
+    });
+    Ok(Json(rows.collect()))
 }
 
 #[derive(Serialize, JsonSchema)]

@@ -4,6 +4,7 @@ import { watch } from "./api.js";
 import { warningLines } from "./attention.js";
 import { coloured, definitions, element, mount, patch } from "./elements.js";
 import { addList } from "./list.js";
+import { byteSize } from "./load.js";
 import { isStale } from "./outage.js";
 import { PEERS } from "./peers.js";
 import { moment } from "./words.js";
@@ -28,6 +29,21 @@ const MEMBERS = {
 
 const ledgerFacts = ({ position, entry, head }) =>
   definitions({ "entries in the ledger": (position + 1).toLocaleString(), "newest entry": moment(entry.at_ms), "signed by": head.head.coordinator });
+
+function diskFact({ address, ledger_bytes, reusable_bytes, room_bytes }) {
+  const reusable = reusable_bytes ? ` (${byteSize(reusable_bytes)} of it free for new entries)` : "";
+  const text = `the ledger takes ${byteSize(ledger_bytes)}${reusable}, and ${byteSize(room_bytes)} of room is left`;
+  return [address ? `disk at ${address}` : "disk", text];
+}
+
+function diskFacts(disks) {
+  const { limit_bytes, expired } = disks.find((disk) => disk.expiry)?.expiry ?? {};
+  return definitions({
+    ...Object.fromEntries(disks.map(diskFact)),
+    "the ledger keeps up to": limit_bytes && byteSize(limit_bytes),
+    "entries have expired up to": expired && moment(expired.until_ms),
+  });
+}
 
 // Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
 export function openCoordinators(closed) {
@@ -54,6 +70,7 @@ export function openCoordinators(closed) {
     }, { interval_ms: 1_000, bytesPerSecond: 50_000 });
   }
   watch("ledger/last", closed, (last) => patch(at("ledger"), last.error ? [] : ledgerFacts(last)));
+  watch("disks", closed, (disks) => patch(at("disks"), disks.error ? [] : diskFacts(disks)));
   return (polled) => {
     overview = polled;
     show();

@@ -27,6 +27,7 @@ use wire::{
     ids::JobId,
     job_work::JobWork,
     load::{ReplicaDetail, WorkerLoad},
+    locks::{HolderEnd, LockPlace},
     message::{AuditOrder, CoordinatorMessage, RunStderr, WorkerIntroduction},
     open_vote::OpenVote,
     participant::{Application, OwnedWrite, Place, SignedWrites, WriteReceipt},
@@ -47,6 +48,7 @@ use crate::server::refusal::RequestRefusal;
 pub enum CoreEvent {
     /// A fetch of evidence for an audit has finished.
     EvidenceFetched(EvidenceFetched),
+    FetchPostponed(PostponedFetch),
     WorkerConnected(AdmittedWorker),
     WorkerDisconnected {
         worker: NodeId,
@@ -111,6 +113,21 @@ pub enum CoreEvent {
 pub struct SearchFindings {
     pub view: job::SearchView,
     pub drops: Vec<record::ledger::Dropped>,
+}
+
+/// A fetch from a worker that waits for room on the disk.
+#[derive(Debug, Clone, Copy)]
+pub struct PostponedFetch {
+    pub job: JobId,
+    pub index: u64,
+    pub subject: FetchSubject,
+    pub length_bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum FetchSubject {
+    Outcome { worker: NodeId, digest: Digest },
+    Evidence { order: AuditOrder, witness: bool },
 }
 
 /// The result of fetching the evidence for an audit.
@@ -312,6 +329,11 @@ pub enum CoreRequest {
         job: JobId,
         reply: oneshot::Sender<Result<(), RequestRefusal>>,
     },
+    /// Removes the values of finished jobs, so that their entries can expire.
+    EvictOldest {
+        oldest: ledger::OldestJobs,
+        reply: oneshot::Sender<()>,
+    },
     /// Returns the certificate of a task, if the task is accepted.
     Certificate {
         job: JobId,
@@ -398,6 +420,16 @@ pub enum ParticipationRequest {
     EndSilent,
     /// Gives every participant a fresh period.
     RenewAll,
+    /// Lists the participants of one lock, or of all.
+    Locks {
+        lock: Option<String>,
+        reply: oneshot::Sender<Result<Vec<LockPlace>, RequestRefusal>>,
+    },
+    EndHolder {
+        order: HolderEnd,
+        by: NodeId,
+        reply: oneshot::Sender<Result<LockPlace, RequestRefusal>>,
+    },
     /// Lists the shards of one prefix, or of all.
     Shards {
         prefix: Option<String>,

@@ -27,6 +27,7 @@ mod past_jobs;
 mod replica_trace;
 mod requests;
 mod retention;
+mod room;
 mod scheduling;
 mod screening;
 mod searches;
@@ -42,7 +43,7 @@ use std::{sync::Arc, time::Duration};
 
 use driver::{Driver, DriverStep, Order};
 use job::comparison::Finding;
-use ledger::LedgerError;
+use ledger::{LedgerError, unix_now_ms};
 use record::{
     ledger::{Enrolment, NoteTopic, Record},
     setting::ClusterSetting,
@@ -73,6 +74,7 @@ use self::{
     jobs::JobRecords,
     participation::LiveParticipants,
     retention::Retention,
+    room::HeldWork,
     stores::SharedStores,
 };
 use crate::server::{admission::Admission, history::FollowerReleases};
@@ -103,6 +105,7 @@ pub struct Core {
     jobs: JobRecords,
     stores: SharedStores,
     retention: Retention,
+    room: HeldWork,
     participants: LiveParticipants,
     timeline: Timeline,
     /// Wakes the clients that follow agreed values.
@@ -117,6 +120,7 @@ impl Core {
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), Arc<LedgerError>> {
         let mut batch = Vec::new();
         let mut progress = self.log.progress();
+        let mut measurements = self.room.gate.measurements();
         let mut timer = std::pin::pin!(tokio::time::sleep(IDLE_TIMEOUT));
         loop {
             if let Some(violation) = self.driver.machine().violation() {
@@ -130,6 +134,7 @@ impl Core {
             tokio::select! {
                 () = stop.cancelled() => break,
                 Ok(()) = progress.changed() => {
+                    self.read_date();
                     let progress = progress.borrow_and_update().clone();
                     self.on_committed(&progress)?;
                 }
@@ -137,6 +142,7 @@ impl Core {
                     if !is_open {
                         break;
                     }
+                    self.read_date();
                     self.sync_unit_recording();
                     self.sweep_timeline();
                     for event in batch.drain(..) {
@@ -144,13 +150,16 @@ impl Core {
                         self.run_steps();
                     }
                 }
+                Ok(()) = measurements.changed() => self.on_room_measured(),
                 () = &mut timer => {
                     timer.as_mut().reset(tokio::time::Instant::now() + IDLE_TIMEOUT);
+                    self.read_date();
                     self.sync_unit_recording();
                     self.driver.handle_timeout(self.clock.now_ms());
                     self.run_steps();
                 }
             }
+            self.sync_leasing();
             self.read_searches();
             self.notify_watchers();
             self.flush_entries();
@@ -159,6 +168,11 @@ impl Core {
         self.driver.make_urgent();
         self.flush_entries();
         Ok(())
+    }
+
+    /// Dates the entries of this round by the machine's clock.
+    fn read_date(&mut self) {
+        self.driver.decider().set_clock(unix_now_ms());
     }
 
     /// Returns the ledger's state, including uncommitted entries.
@@ -195,6 +209,7 @@ impl Core {
             CoreEvent::FromWorker { worker, report } => self.on_worker_report(worker, report),
             CoreEvent::Fetched { job, index, worker, result } => self.on_fetched(job, index, worker, result),
             CoreEvent::EvidenceFetched(fetched) => self.on_evidence_fetched(fetched),
+            CoreEvent::FetchPostponed(fetch) => self.postpone(fetch),
             CoreEvent::Compared { worker, replica, accepted, difference } => {
                 if let Some(text) = difference {
                     let job = replica.job;

@@ -56,6 +56,10 @@ impl Core {
                 let facts = self.state().job(job).cloned().ok_or(RequestRefusal::UnknownJob(job));
                 self.on_removal_request(request, facts);
             }
+            CoreRequest::EvictOldest { oldest, reply } => {
+                self.remove_oldest_values(oldest);
+                self.reply(reply, ());
+            }
             // These replies reveal no uncommitted state, so they do not wait for a stalled disk.
             CoreRequest::Status(reply) => drop(reply.send(self.status())),
             CoreRequest::OldestQuestion(reply) => {
@@ -201,7 +205,7 @@ impl Core {
     }
 
     fn status(&self) -> Vec<JobStatus> {
-        let mut jobs = queries::jobs(self.state(), self.clock.now_ms(), |id, _| {
+        let mut jobs = queries::jobs(self.state(), self.driver.machine().date_ms(), |id, _| {
             let now = self.progress(id)?;
             let Some(record) = self.jobs.get(id) else { return Some(now) };
             // Report only committed counts, and omit a job whose submission is not committed.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     cosigned::Cosignature,
     digest::Digest,
+    disk::DiskFigures,
     identity::{NodeId, Signature},
     merkle::TreeRoot,
     message::BlobName,
@@ -137,12 +138,17 @@ pub enum GroupResponse {
     Probed {
         now_ms: u64,
         moved_to: Option<String>,
+        #[serde(default)]
+        disk: Option<DiskFigures>,
         /// Whether the responder can decode the entries about units.
         #[serde(default)]
         reads_units: bool,
         /// Whether the responder can decode the entries about participants.
         #[serde(default)]
         reads_participants: bool,
+        /// The responder's [`ENTRY_LEVEL`](crate::limits::ENTRY_LEVEL).
+        #[serde(default)]
+        entry_level: u32,
         /// The `host:port` at which the responder also takes connections over TCP.
         #[serde(default)]
         tcp: Option<String>,

@@ -100,8 +100,8 @@ pub struct Place {
     /// The participant's public key.
     #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub key: NodeId,
-    /// The position of the ledger entry in which it has joined. Each holder of a lock has a higher number than all
-    /// earlier ones.
+    /// For a prefix, the position of the ledger entry in which it has joined. Each holder of a lock has a higher number
+    /// than all earlier ones. The number of a waiter may still rise.
     pub number: u64,
     /// The time between two heartbeats.
     pub heartbeat_ms: u64,
@@ -285,7 +285,7 @@ pub enum WriteFault {
     NotOwner,
     /// The key that was to be deleted has no value.
     NoValue,
-    /// The agreed values would exceed their total size.
+    /// The agreed values would exceed their total size, or the cluster has room only for the deletions of the batch.
     OverLimit,
     /// The batch was sent again, and the cause is no longer known.
     Other,

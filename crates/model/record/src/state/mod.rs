@@ -2,7 +2,8 @@
 //!
 //! [`State::apply`] is the only function that changes the state. Every coordinator calls it for every
 //! committed entry. The leader also has a second copy of the state, to which it applies each entry on
-//! proposing it. A deposed leader discards that copy. A snapshot is the serialised state.
+//! proposing it. A deposed leader discards that copy. A snapshot is the serialised state. So is the base
+//! of a ledger whose first entries have expired, which nothing can rebuild: later versions must read this encoding.
 //!
 //! Ballots are recorded only with their verdict or after it, so the state has no open votes and no leases. A
 //! new leader leases every task that has no verdict.
@@ -117,7 +118,13 @@ impl State {
     /// Returns a state that retains every task and every job, for `ledger verify`.
     #[must_use]
     pub fn unbounded() -> Self {
-        Self { is_unbounded: true, ..Self::default() }
+        Self::default().into_unbounded()
+    }
+
+    /// Returns this state, which from now on retains every task and every job.
+    #[must_use]
+    pub fn into_unbounded(self) -> Self {
+        Self { is_unbounded: true, ..self }
     }
 
     /// Applies the next entry and returns the rules that it violates. A valid ledger violates none.
@@ -209,8 +216,9 @@ impl State {
                     .extend(self.participants.apply_write(&mut self.agreed, agreed, position, at_ms).err());
             }
             Record::Participation(record) => {
-                violations
-                    .extend(self.participants.apply(record, &self.agreed, position).err().map(Into::into));
+                violations.extend(
+                    self.participants.apply(record, &self.agreed, position, at_ms).err().map(Into::into),
+                );
             }
             Record::UnitsScreened(screened) => self.count_screening(screened),
             Record::UnitsVoted(voted) => self.units.count_right_ballots(voted, at_ms),
@@ -375,7 +383,13 @@ impl State {
     pub fn stamp(&self, record: Record, now_ms: u64) -> Entry {
         let job = record.job().and_then(|job| self.job(job));
         let at_ms = now_ms.max(job.map_or(0, |job| job.last_entry_ms));
-        Entry { at_ms: if may_follow(self.at_ms, at_ms) { at_ms } else { self.at_ms }, record }
+        Entry { at_ms: self.date_at(at_ms), record }
+    }
+
+    /// Returns the date of an entry that is written when the clock shows `clock_ms`. After a short step back, the date
+    /// stands still until the clock has caught up.
+    pub fn date_at(&self, clock_ms: u64) -> u64 {
+        if may_follow(self.at_ms, clock_ms) { clock_ms } else { self.at_ms }
     }
 
     /// Completes a state that was read from a snapshot with the key in the ledger's first entry.
