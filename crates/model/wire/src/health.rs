@@ -17,6 +17,9 @@ use crate::{
 const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
 const QUESTION_AGE_MS_MAX: u64 = 60_000;
 
+/// Follows each message about a lost majority.
+pub const RECOVERY_ADVICE: &str = "if the missing machines are lost for good, see docs/operate/recovery.md";
+
 /// The latest measurements of one coordinator. Members are identified by their addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -69,7 +72,7 @@ impl Health {
             };
             warnings.insert(
                 "majority lost".to_owned(),
-                format!("nothing is decided until more than half of the coordinators are back{awaited}"),
+                format!("nothing is decided until more than half of the coordinators are back{awaited}; {RECOVERY_ADVICE}"),
             );
         }
         for address in &self.away {
