@@ -5,7 +5,7 @@
 use std::{
     error::Error,
     process::Command,
-    thread::sleep,
+    thread,
     time::{Duration, Instant},
 };
 
@@ -63,8 +63,11 @@ pub(super) fn measure() -> Result<(), Box<dyn Error>> {
         }
     }
     // A holder that has not found the last leader gives up within its time to live, and then tries to leave.
-    sleep(2 * Duration::from_millis(LOCK_TTL_MS_DEFAULT));
-    holders.iter_mut().try_for_each(Holder::check)?;
+    let end = Instant::now() + 2 * Duration::from_millis(LOCK_TTL_MS_DEFAULT);
+    while Instant::now() < end {
+        thread::sleep(POLL_PAUSE);
+        holders.iter_mut().try_for_each(Holder::check)?;
+    }
     let losses: u32 = holders.iter().map(|holder| holder.losses).sum();
     println!("locks lost in {ROUNDS} changes of the key and {ROUNDS} rolling restarts: {losses}");
     Ok(())
@@ -84,7 +87,7 @@ fn lock_with_token(cluster: &BenchCluster) -> Result<Command, Box<dyn Error>> {
 fn settle(cluster: &BenchCluster) -> Result<(), Box<dyn Error>> {
     let began = Instant::now();
     while began.elapsed() < SETTLE_TIMEOUT {
-        sleep(POLL_PAUSE);
+        thread::sleep(POLL_PAUSE);
         let Ok(listed) = run(&mut cluster.client(&["members", "--json"])) else { continue };
         let members: Vec<Value> = serde_json::from_slice(&listed)?;
         if members.iter().any(|member| member["leads"] == true)
