@@ -205,19 +205,24 @@ fn what_has_expired_is_told_as_expired_and_a_standby_and_a_backup_go_on() {
 fn when_needed_entries_fill_the_limit_the_oldest_jobs_go_and_then_writes_are_refused() {
     let mut cluster = Cluster::start_with(&["--keep-ledger", LIMIT]);
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
-    for name in ["older.txt", "newest.txt"] {
-        fs::write(cluster.folder().join(name), "2 + 2 == 4\n").expect("writable");
-        succeeds(&cluster.run_client(&["submit", name]));
-    }
+    let submit = |name: &str, kilobytes: usize| {
+        let comments = format!("# {name:97}\n").repeat(10 * kilobytes);
+        fs::write(cluster.folder().join(name), comments + "2 + 2 == 4\n").expect("writable");
+        cluster.run_client(&["submit", name])
+    };
+    assert!(printed(&submit("long.txt", 1200)).contains("does not fit the ledger's limit"));
+    succeeds(&submit("older.txt", 450));
     flood_alone(&cluster);
     wait_for_base(&cluster.state_dir(), 0);
     succeeds(&cluster.run_client(&["result", "older"]));
+    succeeds(&submit("newest.txt", 380));
+    flood_alone(&cluster);
+    until(|| printed(&cluster.run_client(&["result", "older"])), |said| said.contains("has expired"));
 
     let fill =
         || write_values(cluster.address(), &cluster.state_dir(), 400, 400).map_err(|error| error.to_string());
     let refusal = until(fill, Result::is_err).expect_err("checked");
     assert!(refusal.contains("cannot expire") && refusal.contains(LIMIT_KEY), "{refusal}");
-    until(|| printed(&cluster.run_client(&["result", "older"])), |said| said.contains("has expired"));
     succeeds(&cluster.run_client(&["result", "newest"]));
     succeeds(&cluster.run_client(&["get", "flood/0"]));
     succeeds(&cluster.run_client(&["propose", LIMIT_KEY, "100MB"]));

@@ -16,6 +16,6 @@ pub(super) async fn run(arguments: Forget) -> Result<ExitCode, CommandError> {
     let job = job_name::find(&client, &arguments.job, JobAction::Forget).await?;
     client.request(Request::Forget(job)).await?;
     client.close().await;
-    println!("the value of job {job} is removed; the ledger keeps its ballots");
+    println!("the value of job {job} is removed; the ledger keeps its ballots, unless they expire");
     Ok(ExitCode::from(DONE))
 }

@@ -44,7 +44,9 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
     }
     print_room(&health);
     print_expiry(&health.expiry);
-    usage.iter().for_each(print_disk_usage);
+    if let Some(usage) = &usage {
+        print_disk_usage(usage, &health.expiry);
+    }
     if !members.is_empty() {
         members::print(&members);
     }
@@ -86,10 +88,14 @@ fn print_expiry(expiry: &ExpiryStatus) {
     }
 }
 
-fn print_disk_usage(usage: &ResultsUsage) {
+fn print_disk_usage(usage: &ResultsUsage, expiry: &ExpiryStatus) {
     let ResultsUsage { held_bytes, keep_bytes, removed } = *usage;
     println!("the results take {} of {}", ByteSize(held_bytes), ByteSize(keep_bytes));
-    if removed > 0 {
+    if removed > 0 && expiry.limit_bytes.is_some() {
+        println!(
+            "{removed} of the oldest were removed to stay within `cluster/keep-ledger` or `cluster/keep`"
+        );
+    } else if removed > 0 {
         println!(
             "{removed} of the oldest were removed to make room; `coordinator propose cluster/keep ROOM` raises the limit"
         );

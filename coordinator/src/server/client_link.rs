@@ -19,6 +19,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use cli::byte_size::ByteSize;
 use job::{JobSpec, history::reads_as_question, plan::Plan};
 use ledger::{
     LedgerError, LedgerReader,
@@ -41,6 +42,7 @@ use wire::{
     agreed::ChangeScope,
     codec,
     digest::{Digest, Domain},
+    expiry::ExpiryStatus,
     head::ProvenEntry,
     identity::NodeId,
     ids::JobId,
@@ -172,6 +174,10 @@ pub(crate) async fn serve(
     }
 }
 
+fn expiry_status(shared: &ServerContext) -> ExpiryStatus {
+    shared.group.as_ref().map(|group| group.health().expiry).unwrap_or_default()
+}
+
 /// Makes sure that the client is told of an expiry, and not of an absent job or a broken stream.
 fn name_expiry(error: ClientRequestError, shared: &ServerContext) -> ClientRequestError {
     match error {
@@ -182,7 +188,7 @@ fn name_expiry(error: ClientRequestError, shared: &ServerContext) -> ClientReque
             RequestRefusal::Ledger(error).into()
         }
         ClientRequestError::Refused(RequestRefusal::UnknownJob(job)) => {
-            let expired = shared.group.as_ref().and_then(|group| group.health().expiry.expired);
+            let expired = expiry_status(shared).expired;
             let remark = expired.and_then(|expired| expired.remark_on_job(&job.to_string()));
             remark.map_or(error, |remark| RequestRefusal::JobMayHaveExpired(remark).into())
         }
@@ -584,6 +590,11 @@ async fn submit(
     shared.room.pace(job_bytes).await;
     submission.pieces = pieces::hold(&submission.plan, shared).await?;
     if let (Some(digest), Some(text)) = (submission.submitted.file, submission.file.clone()) {
+        let length = ByteSize(text.len() as u64);
+        if let Some(limit) = expiry_status(shared).limit_bytes.filter(|limit| length.0 > *limit).map(ByteSize)
+        {
+            return Err(RequestRefusal::ListOverLedgerLimit { length, limit }.into());
+        }
         // A job that is submitted again after a broken connection needs no room.
         let is_stored = shared.ledger.files().store().is_held(&digest);
         let _claim = if is_stored { None } else { Some(shared.claim_upload(text.len()).await?) };

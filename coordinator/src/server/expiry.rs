@@ -97,8 +97,10 @@ impl LedgerExpiry {
         let was_over =
             last.and_then(|last| last.report.ok()).is_some_and(|last| last.pressure() == LimitPressure::Over);
         let mut pressure = report.as_ref().map_or(LimitPressure::None, ExpiryReport::pressure);
-        if let Ok(ExpiryReport { excess_bytes: excess_bytes @ 1.., .. }) = report {
-            let has_old_jobs = self.remove_oldest_values(excess_bytes).await;
+        if let Ok(report) = report
+            && report.excess_bytes > 0
+        {
+            let has_old_jobs = self.remove_oldest_values(report).await;
             // Removing old values is routine, unless it does not keep up.
             if has_old_jobs && !(was_over && pressure == LimitPressure::Over) {
                 pressure = LimitPressure::None;
@@ -108,8 +110,8 @@ impl LedgerExpiry {
     }
 
     /// Returns whether there are values to remove. Only a leader removes them.
-    async fn remove_oldest_values(&self, wanted_bytes: u64) -> bool {
-        let oldest = match self.on_disk(move |ledger| ledger.oldest_jobs(wanted_bytes)).await {
+    async fn remove_oldest_values(&self, report: ExpiryReport) -> bool {
+        let oldest = match self.on_disk(move |ledger| report.oldest_jobs(ledger)).await {
             Ok(oldest) if !oldest.jobs.is_empty() => oldest,
             Ok(_) => return false,
             Err(error) => {

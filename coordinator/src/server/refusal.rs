@@ -2,7 +2,7 @@
 
 use std::io;
 
-use cli::byte_size::NotAByteSize;
+use cli::byte_size::{ByteSize, NotAByteSize};
 use job::JobFileErrors;
 use ledger::{LedgerError, certificate::CertificateError};
 use record::{
@@ -70,6 +70,10 @@ pub enum RequestRefusal {
         "with yours, the open jobs would read more than the limit of {PIECES_OPEN_GIB} GiB of files; {ROOM_REMEDY}"
     )]
     TooManyPieces,
+    #[error(
+        "the job's list has {length}, which does not fit the ledger's limit of {limit}; split it, or raise `cluster/keep-ledger`"
+    )]
+    ListOverLedgerLimit { length: ByteSize, limit: ByteSize },
     #[error(
         "only the coordinator's operator may start or finish a screening, because it loads every core: run the \
          command on the machine with the state directory; among peers, on a voter or a reserve, \
@@ -145,8 +149,6 @@ pub enum RequestRefusal {
     NotRecorded,
     #[error("`{key}` has a value that cannot be proven: {source}")]
     Unprovable { key: String, source: Box<LedgerError> },
-    #[error("the ledger has no entry {0}")]
-    NoEntry(u64),
     #[error("`{key}` was deleted at position {position}, and this client knows no deletions; upgrade it")]
     DeletionUnknown { key: String, position: u64 },
     #[error(
@@ -243,6 +245,7 @@ impl RequestRefusal {
             | Self::TooManyJobs { .. }
             | Self::TooManyFileBytes { .. }
             | Self::TooManyPieces
+            | Self::ListOverLedgerLimit { .. }
             | Self::TooManyShards(_)
             | Self::TooManyParticipants { .. }
             | Self::TooManyPrefixes { .. }
@@ -268,8 +271,7 @@ impl RequestRefusal {
             | Self::NoSwitch { .. }
             | Self::Proposal(ProposalError::Key | ProposalError::Value) => RefusalCode::Invalid,
             Self::UnknownJob(_) | Self::Vote(Rejected::UnknownJob(_)) => RefusalCode::UnknownJob,
-            Self::NoEntry(_)
-            | Self::NotHeld(_)
+            Self::NotHeld(_)
             | Self::Participation(ParticipationError::NotSharded(_))
             | Self::Vote(Rejected::UnknownWorker(_)) => RefusalCode::NotFound,
             Self::NoResultYet(_) | Self::NoValueYet(_) => RefusalCode::NotFinished,

@@ -5,7 +5,7 @@
 
 pub(super) mod history;
 
-use std::{ops::Range, pin::pin, time::Duration};
+use std::{ops::Range, pin::pin};
 
 use ledger::{LedgerError, LedgerReader};
 use record::{
@@ -23,9 +23,6 @@ use crate::server::{core::Requester, refusal::RequestRefusal};
 
 /// The number of entries that are read in one transaction. Their values take at most 16 MiB.
 const SCANNED_ENTRIES_MAX: u64 = 1024;
-
-/// How often a history without changes moves on to the end of the ledger, so that its position does not expire.
-const IDLE_PERIOD: Duration = Duration::from_secs(1);
 
 /// Sets or deletes a value.
 pub(super) async fn propose(
@@ -116,7 +113,6 @@ impl<'s> ChangeSender<'s> {
             self.stream.writer.flush().await?;
             tokio::select! {
                 update = commits.changed() => update.map_err(|_| ClientRequestError::Stopping)?,
-                () = tokio::time::sleep(IDLE_PERIOD), if matches!(self.scope, ChangeScope::History { .. }) => {}
                 () = &mut left => return Err(ClientRequestError::Gone),
             }
         }
@@ -158,13 +154,7 @@ impl<'s> ChangeSender<'s> {
     /// Accepts the request, unless the entries that it needs have expired.
     async fn subscribe(&mut self, needed: &Range<u64>) -> Result<(), ClientRequestError> {
         if !needed.is_empty() {
-            let ledger = self.shared.ledger.clone();
-            let expired = task::spawn_blocking(move || ledger.expired())
-                .await
-                .map_err(|_| ClientRequestError::Stopping)??;
-            if let Some(expired) = expired.filter(|expired| needed.start < expired.base) {
-                return Err(LedgerError::Expired(expired).into());
-            }
+            self.read_changes(needed.start..needed.start).await?;
         }
         if self.knows_deletions {
             self.stream.writer.feed(&Response::Subscribed).await?;
@@ -175,16 +165,22 @@ impl<'s> ChangeSender<'s> {
     async fn send_from_ledger(&mut self, mut positions: Range<u64>) -> Result<(), ClientRequestError> {
         self.cursor.position = positions.end;
         while !positions.is_empty() {
-            let scanned = positions.start..positions.end.min(positions.start + SCANNED_ENTRIES_MAX);
-            positions.start = scanned.end;
-            let ledger = self.shared.ledger.clone();
-            let prefix = self.cursor.prefix.clone();
-            let found = task::spawn_blocking(move || changes_in(&ledger, &prefix, scanned)).await;
-            let found = found.map_err(|_| ClientRequestError::Stopping)?;
-            self.send(found?).await?;
+            let (changes, next) = self.read_changes(positions.clone()).await?;
+            positions.start = next;
+            self.send(changes).await?;
             self.stream.writer.flush().await?;
         }
         Ok(())
+    }
+
+    async fn read_changes(
+        &mut self,
+        positions: Range<u64>,
+    ) -> Result<(Vec<AgreedChange>, u64), ClientRequestError> {
+        let ledger = self.shared.ledger.clone();
+        let prefix = self.cursor.prefix.clone();
+        let found = task::spawn_blocking(move || changes_in(&ledger, &prefix, positions)).await;
+        Ok(found.map_err(|_| ClientRequestError::Stopping)?.map_err(RequestRefusal::Ledger)?)
     }
 
     async fn send(&mut self, changes: Vec<AgreedChange>) -> Result<(), ClientRequestError> {
@@ -197,21 +193,23 @@ impl<'s> ChangeSender<'s> {
     }
 }
 
+/// Returns the changes among the first few entries at `positions`, and the position at which to go on.
 fn changes_in(
     ledger: &LedgerReader,
     prefix: &str,
     positions: Range<u64>,
-) -> Result<Vec<AgreedChange>, RequestRefusal> {
+) -> Result<(Vec<AgreedChange>, u64), LedgerError> {
     let mut changes = Vec::new();
-    let mut next = positions.start;
-    for found in ledger.entries(positions.clone()).map_err(RequestRefusal::Ledger)? {
-        let (position, Entry { at_ms, record }) = found.map_err(RequestRefusal::Ledger)?;
-        next = position + 1;
+    for (count, found) in (0..).zip(ledger.entries_for_prefix(prefix, positions.clone())?) {
+        let (position, Entry { at_ms, record }) = found?;
+        if count == SCANNED_ENTRIES_MAX {
+            return Ok((changes, position));
+        }
         if let Record::Agreed(agreed) = record
             && agreed.key.starts_with(prefix)
         {
             changes.push(agreed.into_change(position, at_ms));
         }
     }
-    if next == positions.end { Ok(changes) } else { Err(RequestRefusal::NoEntry(next)) }
+    Ok((changes, positions.end))
 }

@@ -20,8 +20,7 @@ impl ExpiredEntries {
     pub fn remark_on_job(self, job: &str) -> Option<String> {
         (self.jobs > 0).then(|| {
             format!(
-                "job `{job}` has expired under `keep-ledger`, unless it was never submitted; a saved certificate stays \
-                 valid, and `coordinator status --all` lists the jobs that are kept"
+                "job `{job}` has expired under `keep-ledger`, unless it was never submitted; a saved certificate stays valid"
             )
         })
     }

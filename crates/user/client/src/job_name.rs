@@ -1,6 +1,11 @@
 //! Resolves a job name or id prefix from the command line to a job id, and abbreviates ids for display.
 
-use wire::{ids::JobId, message::JobMatch, status::JobStatus};
+use wire::{
+    ids::JobId,
+    message::JobMatch,
+    refusal::{Refusal, RefusalCode},
+    status::JobStatus,
+};
 
 use super::Client;
 use crate::exit::CommandError;
@@ -37,7 +42,7 @@ pub async fn find(client: &Client, text: &str, action: JobAction) -> Result<JobI
         if ids.clone().next().is_none()
             && let Some(remark) = expiry_remark(client, text).await
         {
-            return Err(CommandError::Input(remark));
+            return Err(CommandError::Refused(Refusal { code: RefusalCode::Removed, reason: remark }));
         }
         return choose(text, JobMatch::IdPrefix { count: ids.clone().count() as u64, first: ids.next() });
     }

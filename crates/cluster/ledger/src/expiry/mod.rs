@@ -58,7 +58,7 @@ pub struct ExpiryReport {
     pub excess_bytes: u64,
     /// Whether the round has stopped early, because kept entries return from an archive and need room.
     is_interrupted: bool,
-    /// Whether entries that have arrived during the round have filled the ledger again.
+    /// Whether the ledger is still nearly full, and has entries that the round has not looked at.
     has_backlog: bool,
     /// The ledger's counts when it was measured.
     written_bytes: u64,
@@ -69,9 +69,23 @@ impl ExpiryReport {
     pub fn pressure(&self) -> LimitPressure {
         match self.excess_bytes {
             0 => LimitPressure::None,
-            excess if excess <= self.limit.bytes - self.limit.target_bytes() => LimitPressure::Near,
+            _ if self.overrun_bytes() == 0 => LimitPressure::Near,
             _ => LimitPressure::Over,
         }
+    }
+
+    /// Returns the part of the excess that lies beyond the limit itself.
+    fn overrun_bytes(&self) -> u64 {
+        self.excess_bytes.saturating_sub(self.limit.bytes - self.limit.target_bytes())
+    }
+
+    /// Returns the oldest finished jobs that together take about the excess. The newest is never among them. Returns none if
+    /// the ledger would exceed its limit without them all.
+    ///
+    /// # Errors
+    /// If the ledger cannot be read.
+    pub fn oldest_jobs(&self, ledger: &LedgerReader) -> Result<OldestJobs, LedgerError> {
+        usage::oldest_jobs(ledger, self.excess_bytes, self.overrun_bytes())
     }
 
     /// Returns whether another round is worth its reads.
@@ -132,12 +146,17 @@ impl LedgerReader {
             let written_bytes = report.written_bytes;
             report.written_bytes = self.state.written_bytes.load(Ordering::Relaxed);
             report.used_bytes = usage::used_bytes(self)?;
-            report.has_backlog =
-                report.written_bytes > written_bytes && report.used_bytes > limit.due_bytes();
-            if round.base_block() >= tail.block || report.is_interrupted {
-                // The entries that have arrived during the round, or that fill the last block, can expire later.
-                let later_bytes = usage::bytes_from(self, tail.block)? + tail.last_file_bytes;
-                let allowed_bytes = limit.target_bytes() + later_bytes.saturating_sub(limit.tail_bytes());
+            let is_at_tail = round.base_block() >= tail.block;
+            let may_gain = !is_at_tail || report.written_bytes > written_bytes;
+            report.has_backlog = may_gain && report.used_bytes > limit.due_bytes();
+            if is_at_tail || report.is_interrupted {
+                // No value is removed and no work refused for what can expire later.
+                let later_bytes =
+                    usage::bytes_from(self, round.base_block())? + tail.last_file_bytes + round.answer_bytes;
+                // The same holds for the copies of the state, which shrink only when further entries are taken.
+                let allowed_bytes = limit.target_bytes()
+                    + later_bytes.saturating_sub(limit.tail_bytes())
+                    + usage::state_bytes(self)?;
                 report.excess_bytes = report.used_bytes.saturating_sub(allowed_bytes);
             }
             Ok(report)

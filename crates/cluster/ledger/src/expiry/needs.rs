@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the founding, and the changes of the key | for good |
 //! | the entries of a job | its value is removed |
-//! | the entries of a question | a minute after its end |
+//! | the entries of a question | a minute after its end, or until it leaves the state |
 //! | a write, the signature of its batch, and the arrival of its writer | the value is replaced or deleted |
 //! | the arrival of a participant | it has left |
 
@@ -25,6 +25,7 @@ pub(super) struct EntryNeeds {
     writers: BTreeSet<NodeId>,
     /// Whether each job in the state is needed.
     jobs: BTreeMap<JobId, bool>,
+    answered_questions: BTreeSet<JobId>,
 }
 
 impl EntryNeeds {
@@ -36,7 +37,17 @@ impl EntryNeeds {
             Some(end) if job.is_question => (id, end.at_ms.abs_diff(now_ms) < ANSWER_KEPT_MS),
             _ => (id, job.removal.is_none()),
         });
-        Self { writers: participants.chain(values.values().copied()).collect(), values, jobs: jobs.collect() }
+        let answered = state.jobs().filter(|(_, job)| job.is_question && job.end.is_some());
+        Self {
+            writers: participants.chain(values.values().copied()).collect(),
+            values,
+            jobs: jobs.collect(),
+            answered_questions: answered.map(|(id, _)| id).collect(),
+        }
+    }
+
+    pub(super) fn is_answered(&self, job: JobId) -> bool {
+        self.answered_questions.contains(&job)
     }
 
     pub(super) fn has_job(

@@ -1,9 +1,9 @@
 //! Reads the old entries in order, and collects the steps that drop those which are not needed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::ledger::{Entry, Record, Submitted};
-use wire::{identity::SecretKey, ids::JobId};
+use wire::{digest::Digest, identity::SecretKey, ids::JobId};
 
 use super::{
     LedgerLimit,
@@ -19,6 +19,7 @@ use crate::{
         base::LedgerBase,
         blocks::{self, BLOCK_ENTRIES},
         expired::ExpiryRow,
+        expired_keys::ExpiredKeys,
         kept::KeptBlock,
         snapshot::Snapshot,
     },
@@ -30,6 +31,7 @@ pub(super) struct ExpiryRound<'l> {
     needs: EntryNeeds,
     base: LedgerBase,
     row: ExpiryRow,
+    keys: ExpiredKeys,
     step: ExpiryStep,
     /// Whether each job that this step has met stays.
     is_job_kept: BTreeMap<JobId, bool>,
@@ -38,6 +40,10 @@ pub(super) struct ExpiryRound<'l> {
     /// The size of the blocks and files that have gone, and of the blocks that replace them.
     pub(super) freed_bytes: u64,
     pub(super) added_bytes: u64,
+    /// The size of the kept entries of answered questions, which can expire within a minute.
+    pub(super) answer_bytes: u64,
+    /// The files of the jobs that have expired.
+    files: BTreeSet<Digest>,
 }
 
 impl<'l> ExpiryRound<'l> {
@@ -52,11 +58,14 @@ impl<'l> ExpiryRound<'l> {
             needs,
             base: LedgerBase::read(&snapshot, &ledger.keys()?)?,
             row: snapshot.expiry_row().unwrap_or_default(),
+            keys: ExpiredKeys::read(&snapshot)?,
             step: ExpiryStep::default(),
             is_job_kept: BTreeMap::new(),
             kept_names: BTreeMap::new(),
             freed_bytes: 0,
             added_bytes: 0,
+            answer_bytes: 0,
+            files: BTreeSet::new(),
         })
     }
 
@@ -126,13 +135,24 @@ impl<'l> ExpiryRound<'l> {
 
     /// A job expires with its submission, which is its first entry. Its other entries follow its row in the index.
     fn keeps(&mut self, position: u64, entry: &Entry, snapshot: &Snapshot) -> Result<bool, LedgerError> {
-        let Some(job) = entry.record.job() else { return Ok(self.needs.has_record(position, &entry.record)) };
+        let Some(job) = entry.record.job() else {
+            let is_kept = self.needs.has_record(position, &entry.record);
+            if let Record::Agreed(agreed) = &entry.record
+                && !is_kept
+            {
+                self.keys.add(&agreed.key, position);
+            }
+            return Ok(is_kept);
+        };
         let is_kept = match (&entry.record, self.is_job_kept.get(&job)) {
             (Record::Submitted(submitted), _) => self.keeps_job(position, submitted)?,
-            (_, Some(is_kept)) => return Ok(*is_kept),
+            (_, Some(is_kept)) => *is_kept,
             (_, None) => snapshot.has_job(job)?,
         };
         self.is_job_kept.insert(job, is_kept);
+        if is_kept && self.needs.is_answered(job) {
+            self.answer_bytes += entry.to_bytes().len() as u64 + usage::JOB_INDEX_BYTES;
+        }
         Ok(is_kept)
     }
 
@@ -146,7 +166,9 @@ impl<'l> ExpiryRound<'l> {
         self.step.jobs.push(ExpiredJob { id: submitted.job, position, name, namesake });
         self.row.expired.jobs += 1;
         self.row.has_stale_files |= submitted.file.is_some();
-        self.freed_bytes += usage::JOB_INDEX_BYTES;
+        let file = submitted.file.filter(|digest| self.files.insert(*digest));
+        self.freed_bytes +=
+            usage::JOB_INDEX_BYTES + file.map_or(0, |digest| self.ledger.files.length_bytes(&digest));
         Ok(false)
     }
 
@@ -164,7 +186,10 @@ impl<'l> ExpiryRound<'l> {
         if step.kept.is_empty() {
             return Ok(());
         }
-        self.ledger.change_tables(|transaction| step.write(transaction, &self.row))?;
+        self.ledger.change_tables(|transaction| {
+            self.keys.write(transaction)?;
+            step.write(transaction, &self.row)
+        })?;
         // The database reuses the freed pages only once their release is durable.
         self.ledger.database.persist()
     }

@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 
 use record::ledger::Record;
-use redb::{ReadTransaction, ReadableTableMetadata};
+use redb::{ReadTransaction, ReadableTableMetadata, TableHandle};
 use wire::ids::JobId;
 
 use crate::{
     error::LedgerError,
     reader::LedgerReader,
-    tables::blocks::{self, BLOCK_ENTRIES},
+    tables::{
+        BASE, SNAPSHOT,
+        blocks::{self, BLOCK_ENTRIES},
+    },
 };
 
 /// About the room that a short job takes in the index.
@@ -22,12 +25,18 @@ pub(super) fn used_bytes(ledger: &LedgerReader) -> Result<u64, LedgerError> {
     let tables = ledger.past_tables()?;
     let files = ledger.read_past(|| tables.submitted_files())?;
     let file_bytes: u64 = files.iter().map(|digest| ledger.files.length_bytes(digest)).sum();
-    Ok(file_bytes + ledger.read_past(|| table_bytes(&tables.0))?)
+    Ok(file_bytes + ledger.read_past(|| table_bytes(&tables.0, |_| true))?)
 }
 
-fn table_bytes(transaction: &ReadTransaction) -> Result<u64, redb::Error> {
+/// Returns the size of the snapshot and the base.
+pub(super) fn state_bytes(ledger: &LedgerReader) -> Result<u64, LedgerError> {
+    let tables = ledger.past_tables()?;
+    ledger.read_past(|| table_bytes(&tables.0, |name| name == SNAPSHOT.name() || name == BASE.name()))
+}
+
+fn table_bytes(transaction: &ReadTransaction, is_counted: fn(&str) -> bool) -> Result<u64, redb::Error> {
     let mut bytes = 0;
-    for table in transaction.list_tables()? {
+    for table in transaction.list_tables()?.filter(|table| is_counted(table.name())) {
         let stats = transaction.open_untyped_table(table)?.stats()?;
         bytes += stats.stored_bytes() + stats.metadata_bytes() + stats.fragmented_bytes();
     }
@@ -87,32 +96,33 @@ pub struct OldestJobs {
     pub entries: u64,
 }
 
-impl LedgerReader {
-    /// Returns the oldest finished jobs that together take about `wanted_bytes`. The newest is never among them.
-    ///
-    /// # Errors
-    /// If the ledger cannot be read.
-    pub fn oldest_jobs(&self, wanted_bytes: u64) -> Result<OldestJobs, LedgerError> {
-        let entries = self.with_applied(|applied| applied.state.size())?;
-        let mut jobs = Vec::new();
-        let mut bytes = 0;
-        let candidates = self.oldest_values(OLDEST_JOBS_MAX)?;
-        let snapshot = self.snapshot_now()?;
-        for job in candidates {
+pub(super) fn oldest_jobs(
+    ledger: &LedgerReader,
+    wanted_bytes: u64,
+    useful_bytes_min: u64,
+) -> Result<OldestJobs, LedgerError> {
+    let entries = ledger.with_applied(|applied| applied.state.size())?;
+    let mut jobs = Vec::new();
+    let mut bytes = 0;
+    let candidates = ledger.oldest_values(OLDEST_JOBS_MAX)?;
+    let snapshot = ledger.snapshot_now()?;
+    for job in candidates {
+        if bytes >= wanted_bytes {
+            break;
+        }
+        jobs.push(job);
+        bytes += 4 * JOB_INDEX_BYTES + snapshot.outcome_bytes(job)?;
+        // The uncompressed size errs on the side of removing too few.
+        for number in 0..snapshot.job_row(job)?.map_or(0, |row| row.entries) {
+            let (entry, encoded) = snapshot.entry_with_bytes(snapshot.job_position(job, number)?)?;
+            bytes += encoded.len() as u64 + ledger.files.named_bytes(&entry.record);
             if bytes >= wanted_bytes {
                 break;
             }
-            jobs.push(job);
-            bytes += 4 * JOB_INDEX_BYTES + snapshot.outcome_bytes(job)?;
-            // The uncompressed size errs on the side of removing too few.
-            for number in 0..snapshot.job_row(job)?.map_or(0, |row| row.entries) {
-                let (entry, encoded) = snapshot.entry_with_bytes(snapshot.job_position(job, number)?)?;
-                bytes += encoded.len() as u64 + self.files.named_bytes(&entry.record);
-                if bytes >= wanted_bytes {
-                    break;
-                }
-            }
         }
-        Ok(OldestJobs { jobs, entries })
     }
+    if bytes < useful_bytes_min && jobs.len() < OLDEST_JOBS_MAX {
+        jobs.clear();
+    }
+    Ok(OldestJobs { jobs, entries })
 }

@@ -17,7 +17,7 @@ pub(crate) mod views;
 
 use std::{
     fmt,
-    ops::{Bound, RangeBounds},
+    ops::{Bound, Range, RangeBounds},
     path::Path,
     sync::Arc,
 };
@@ -43,7 +43,7 @@ use crate::{
     batch::ShortOutcome,
     disk::{attached_files::AttachedFiles, database::OpenDatabase},
     error::{LedgerError, guarded},
-    tables::{keys::LedgerKeys, snapshot::Snapshot},
+    tables::{expired_keys::ExpiredKeys, keys::LedgerKeys, snapshot::Snapshot},
 };
 
 #[derive(Clone)]
@@ -152,6 +152,21 @@ impl LedgerReader {
         let snapshot = self.snapshot()?;
         let end = end.min(snapshot.size()?);
         Ok(EntryIter::over(snapshot, next..end))
+    }
+
+    /// Iterates over the entries at `positions` that have not expired. They include every change of a key under `prefix`.
+    ///
+    /// # Errors
+    /// [`LedgerError::Expired`] if such a change may have expired. Also if the ledger ends before the last position.
+    pub fn entries_for_prefix(&self, prefix: &str, positions: Range<u64>) -> Result<EntryIter, LedgerError> {
+        let snapshot = self.snapshot()?;
+        snapshot.check_size(positions.end)?;
+        if let Some(expired) = snapshot.expired().filter(|expired| positions.start < expired.base)
+            && ExpiredKeys::read(&snapshot)?.may_include(prefix, positions.start)
+        {
+            return Err(LedgerError::Expired(expired));
+        }
+        Ok(EntryIter::over(snapshot, positions).without_expired())
     }
 
     /// Returns the entry at `position`, or `None` if the ledger is shorter.

@@ -107,6 +107,7 @@ fn is_same_domain(one: &Enrolment, other: &Enrolment) -> bool {
 
 pub(crate) fn write(transaction: &WriteTransaction, signed: &[u8]) -> Result<(), redb::Error> {
     transaction.open_table(META)?.insert(LAYOUT_KEY, LAYOUT_WITH_BASE)?;
-    transaction.delete_table(BASE)?;
-    Ok(blocks::write_parts(&mut transaction.open_table(BASE)?, BASE_BLOCK, signed)?)
+    let mut table = transaction.open_table(BASE)?;
+    blocks::remove(&mut table, BASE_BLOCK)?;
+    Ok(blocks::write_parts(&mut table, BASE_BLOCK, signed)?)
 }

@@ -4,6 +4,7 @@ pub(crate) mod base;
 pub(crate) mod blocks;
 pub(crate) mod commit;
 pub(crate) mod expired;
+pub(crate) mod expired_keys;
 pub(crate) mod kept;
 pub(crate) mod keys;
 pub(crate) mod names;
@@ -31,7 +32,8 @@ pub(crate) const BLOCKS: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinitio
 pub(crate) const ARCHIVES: TableDefinition<'_, u64, &str> = TableDefinition::new("archives");
 /// Like [`BLOCKS`], for the entries that stay when their block expires or is archived (`kept.rs`).
 pub(crate) const KEPT: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinition::new("kept entries");
-/// Holds the parts of the signed base (`base.rs`). The first expiry creates this table and the next.
+/// Holds the parts of the signed base (`base.rs`) and of the expired keys (`expired_keys.rs`).
+/// The first expiry creates this table and the next.
 pub(crate) const BASE: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinition::new("base");
 /// Holds a checksum (8 bytes), and how far the ledger has expired (`expired.rs`).
 pub(crate) const EXPIRED: TableDefinition<'_, (), &[u8]> = TableDefinition::new("expired");

@@ -4,13 +4,17 @@ use record::ledger::Entry;
 use wire::merkle::Frontier;
 
 use super::{LedgerVerifier, SIGNATURE_BATCH_ENTRIES, rules::RuleChecker};
-use crate::{error::LedgerError, tables::base::LedgerBase};
+use crate::{
+    error::LedgerError,
+    tables::{base::LedgerBase, expired_keys::ExpiredKeys},
+};
 
 impl LedgerVerifier<'_> {
     /// Reads the base and the kept entries. Without a base, nothing else can be checked.
     pub(super) fn begin_at_base(&mut self) -> Result<(), LedgerError> {
         if self.found.expired.is_some() {
             self.rules = RuleChecker::at_base(LedgerBase::read(self.snapshot, &self.reader.keys()?)?);
+            ExpiredKeys::read(self.snapshot)?;
             self.frontier = Frontier::load(self.snapshot.base(), self.snapshot)?;
         }
         let mut next = 0;

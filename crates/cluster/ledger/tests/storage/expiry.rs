@@ -253,8 +253,9 @@ fn kept_entries_go_once_they_are_not_needed_and_the_ledger_stays_level() {
         assert!(aging.entries.len() as u64 - base(aging.reader()) > 400, "no more expires than must");
     }
     aging.record(Record::Over { job: submitted(OPEN).job, state: JobState::Abandoned });
-    assert_eq!(aging.expire(TINY).pressure(), LimitPressure::Over);
-    assert_eq!(aging.reader().oldest_jobs(u64::MAX).expect("readable").jobs, [submitted(FINISHED).job]);
+    let report = aging.expire(TINY);
+    assert_eq!(report.pressure(), LimitPressure::Over);
+    assert_eq!(report.oldest_jobs(aging.reader()).expect("readable").jobs, [], "no value is removed in vain");
     aging.assert_whole();
     for number in [OPEN, FINISHED] {
         aging.forget(submitted(number).job);
@@ -266,6 +267,56 @@ fn kept_entries_go_once_they_are_not_needed_and_the_ledger_stays_level() {
     assert_eq!(kept_entries(aging.reader()).range(..written).count(), 1);
     assert_eq!(aging.reader().jobs().expect("readable"), []);
     assert!(aging.reader().heads().expect("readable").len() <= 2);
+}
+
+#[test]
+fn nothing_that_can_still_expire_presses_on_the_limit() {
+    let (folder, mut aging) = AgingLedger::in_folder();
+    aging.write(2000, usize::MAX);
+    aging
+        .reader()
+        .archive(folder.path().join("archive").to_str().expect("UTF-8"), u64::MAX)
+        .expect("writable");
+    aging.write(10_000, 1);
+    assert_eq!(
+        aging.expire(LedgerLimit { bytes: 1_000_000 }).excess_bytes,
+        0,
+        "values return from the archive"
+    );
+
+    let limit = LedgerLimit { bytes: 300_000 };
+    assert_eq!(aging.expire(limit).pressure(), LimitPressure::Over);
+    let state = aging.reader().applied().expect("a state").state;
+    let deletions = state.agreed().under("").map(|value| Agreed { value: None, ..value.clone().into() });
+    aging.append(deletions.map(Record::Agreed).map(entry).collect());
+    assert_eq!(aging.expire(limit).excess_bytes, 0, "only the base has the values");
+}
+
+#[test]
+fn the_changes_under_a_prefix_are_refused_only_if_one_may_have_expired() {
+    let (_folder, mut aging) = AgingLedger::in_folder();
+    let first = aging.entries.len() as u64;
+    for version in [1, 2] {
+        let value = Some(String::new());
+        aging.record(Record::Agreed(Agreed {
+            key: "quiet/é".to_owned(),
+            value,
+            version,
+            by: key().node_id(),
+        }));
+    }
+    aging.write(6000, 1500);
+    aging.expire(LedgerLimit { bytes: 400_000 });
+    let next = |prefix: &str, from| match aging.reader().entries_for_prefix(prefix, from..6000) {
+        Err(LedgerError::Expired(_)) => None,
+        entries => entries.expect("readable").next().map(|found| found.expect("intact").0),
+    };
+    assert_eq!([next("quiet/", first), next("quiet/", first + 1)], [None, Some(first + 1)]);
+    let replaced =
+        aging.versions.iter().filter(|(_, version)| **version > 8).map(|(number, _)| format!("key/{number}"));
+    for prefix in replaced.chain([String::new(), "k".to_owned()]) {
+        assert_eq!(next(&prefix, first + 1), None, "{prefix}");
+    }
 }
 
 #[test]
