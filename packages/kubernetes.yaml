@@ -147,7 +147,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          # Beyond the 20 GB that results may take (QUORATE_KEEP), the ledger grows.
+          # Beyond the 20 GB that results may take (QUORATE_KEEP), the ledger grows up to QUORATE_KEEP_LEDGER, if that is set.
           requests: { storage: 30Gi }
 ---
 apiVersion: policy/v1
