@@ -175,7 +175,7 @@ impl<'l> ExpiryRound<'l> {
     fn replace(&mut self, block: &KeptBlock, snapshot: &Snapshot) -> Result<(), LedgerError> {
         let stored = block.pack();
         self.freed_bytes += snapshot.stored_bytes(block.number)?;
-        self.added_bytes += stored.len() as u64;
+        self.added_bytes += blocks::room_bytes(&stored) as u64;
         self.step.kept.insert(block.number, stored);
         Ok(())
     }

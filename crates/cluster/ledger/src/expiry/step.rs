@@ -5,13 +5,16 @@ use std::ops::Range;
 use redb::WriteTransaction;
 use wire::ids::JobId;
 
-use crate::tables::{
-    ARCHIVES, HEADS, JOB_ENTRIES, JOBS, KEPT, NODES, OUTCOME_BYTES, OUTCOMES, base, blocks,
-    commit::drop_blocks,
-    expired::{ExpiryRow, is_bare},
-    kept::{self, KeptChanges, children_of, parent_of},
-    names, past,
-    snapshot::rows_of,
+use crate::{
+    reader::value_paths::VALUE_PATHS,
+    tables::{
+        ARCHIVES, HEADS, JOB_ENTRIES, JOBS, KEPT, NODES, OUTCOME_BYTES, OUTCOMES, base, blocks,
+        commit::drop_blocks,
+        expired::{ExpiryRow, is_bare},
+        kept::{self, KeptChanges, children_of, parent_of},
+        names, past,
+        snapshot::rows_of,
+    },
 };
 
 #[derive(Default)]
@@ -45,6 +48,7 @@ impl ExpiryStep {
             base::write(transaction, signed)?;
             drop_blocks(transaction, blocks.clone())?;
             transaction.open_table(ARCHIVES)?.retain_in(..blocks.end, |_, _| false)?;
+            transaction.open_table(VALUE_PATHS)?.retain_in(..row.expired.base, |_, _| false)?;
             transaction.open_table(HEADS)?.retain_in(..=row.expired.base, |_, _| false)?;
         }
         self.write_tree(transaction, row.expired.base)?;

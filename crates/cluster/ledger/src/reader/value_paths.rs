@@ -33,7 +33,7 @@ const BLOCK_LEVELS: usize = BLOCK_ENTRIES.ilog2() as usize;
 type BlockPath = [[u8; 32]; BLOCK_LEVELS];
 
 /// Maps the position of a value to its [`BlockPath`].
-const VALUE_PATHS: TableDefinition<'_, u64, BlockPath> = TableDefinition::new("value paths");
+pub(crate) const VALUE_PATHS: TableDefinition<'_, u64, BlockPath> = TableDefinition::new("value paths");
 
 /// The ledger's tree, with the stored path of one entry.
 struct TreeWithPath<'s> {

@@ -14,6 +14,7 @@ use wire::{
 pub(crate) const BLOCK_ENTRIES: u64 = 128;
 /// A block is stored in parts that fill one page each, because redb rounds a longer value up to a power of two.
 const PART_BYTES: usize = 4064;
+const PAGE_BYTES: usize = 4096;
 
 pub(crate) type PartKey = (u64, u32);
 
@@ -55,6 +56,11 @@ pub(crate) fn write(
         plain.extend_from_slice(bytes);
     }
     write_parts(table, block, &seal(block, &plain))
+}
+
+/// Returns the room that a stored block takes. Only blocks of one part share their pages.
+pub(crate) fn room_bytes(stored: &[u8]) -> usize {
+    if stored.len() <= PART_BYTES { stored.len() } else { stored.len().div_ceil(PART_BYTES) * PAGE_BYTES }
 }
 
 /// Compresses the content of a block, and appends the checksum.

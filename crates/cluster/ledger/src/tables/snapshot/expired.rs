@@ -101,7 +101,7 @@ impl Snapshot {
         self.read(|| {
             let mut bytes = 0;
             for table in [&self.blocks, &self.kept].into_iter().flatten() {
-                bytes += blocks::read(table, block)?.len();
+                bytes += blocks::room_bytes(&blocks::read(table, block)?);
             }
             for row in self.entries.range(blocks::positions(block))? {
                 // A row may leave half of its pages empty.
