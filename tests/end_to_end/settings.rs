@@ -87,6 +87,7 @@ fn the_precedence_is_flag_then_variable_then_file_then_default() {
         row("heartbeat", "2s", "environment QUORATE_HEARTBEAT"),
         row("suspicion", "12", "flag --suspicion"),
         row("keep", "20GB", "default"),
+        row("keep_ledger", "(none)", "default"),
         row("voters", "3", "default"),
         row("replace_after", "15s", "default"),
         row("zone", "(none)", "default"),
