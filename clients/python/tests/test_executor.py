@@ -59,6 +59,9 @@ class Executing(WithCluster):
             script.write_text(LEAVES_CALLS_OPEN + ending)
             printed = subprocess.check_output([sys.executable, script], env=environment, text=True, timeout=cluster.PATIENCE_S)
             self.assertEqual(sorted(printed.split()), ["4", "9"])
+        script.write_text(LEAVES_CALLS_OPEN + "raise KeyboardInterrupt")
+        interrupted = subprocess.run([sys.executable, script], env=environment, capture_output=True, check=False, timeout=cluster.PATIENCE_S)
+        self.assertEqual(interrupted.stdout, b"", "Ctrl-C cancels them")
 
     def test_a_job_for_which_nobody_waits_is_stopped(self):
         with self.cluster.executor() as executor:

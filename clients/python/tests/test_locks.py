@@ -160,6 +160,11 @@ class Programs(WithCoordinator):
         self.assertRaises(RuntimeError, lock.run, "true")
         self.assertIn("no lock is held", self.real.client("locks"))
 
+    def test_the_children_of_a_killed_program_stop_with_the_block(self):
+        with self.client.lock("door") as lock:
+            lock.run(["sh", "-c", 'sleep 600 & echo $! >"$0"; kill -KILL $$', self.id_file])
+        self.assertFalse(is_running(self.id_file))
+
     def test_a_lost_lock_stops_what_a_program_has_left_behind(self):
         with self.assertRaises(LockLostError), self.client.lock("door", ttl=4) as lock:
             lock.run(["sh", "-c", STUBBORN, self.id_file])

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import functools
 import random
+import sys
 import threading
 import time
+import weakref
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from concurrent import futures
 from contextlib import suppress
@@ -53,6 +55,7 @@ class BatchingExecutor(futures.Executor):
     """A future can be cancelled until it has its result. A job is stopped once no future waits for it.
 
     Its threads run only while calls are open, and are no daemons. So the interpreter waits for those calls before it ends.
+    If Ctrl-C has ended the script, the calls are cancelled.
     """
 
     def __init__(self, gateway: Gateway, options: Options) -> None:
@@ -69,6 +72,7 @@ class BatchingExecutor(futures.Executor):
         self._is_sending = False
         self._jobs = 0
         self._is_shut_down = False
+        _EXECUTORS.add(self)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> futures.Future[Any]:
         if not callable(fn):
@@ -233,3 +237,16 @@ def _stop_when_cancelled(follower: Follower, batch: list[_Call]) -> None:
 def _stop(follower: Follower) -> None:
     with suppress(OSError, QuorateError):
         complete(follower.stop())
+
+
+def _cancel_after_interrupt() -> None:
+    if isinstance(getattr(sys, "last_value", None), KeyboardInterrupt):
+        for executor in list(_EXECUTORS):
+            executor.shutdown(wait=False, cancel_futures=True)
+
+
+_EXECUTORS: weakref.WeakSet[BatchingExecutor] = weakref.WeakSet()
+
+# `atexit` would run only after the threads have ended. The standard executors use this hook too.
+with suppress(AttributeError, RuntimeError):
+    threading._register_atexit(_cancel_after_interrupt)  # type: ignore[attr-defined]

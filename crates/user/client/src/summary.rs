@@ -113,7 +113,12 @@ fn way_on(written: &WrittenResults) -> Option<String> {
     if path.contains(|sign: char| !sign.is_alphanumeric() && !"/._-".contains(sign)) {
         path = format!("'{}'", path.replace('\'', r"'\''"));
     }
-    let condition = if written.report.status == JobState::Running { " if you stop this job" } else { "" };
+    // A running job moves its bound, and the next part must begin where this one ends.
+    let condition = if written.report.status == JobState::Running {
+        ", after `abandon` and another `result`"
+    } else {
+        ""
+    };
     let repeated = match written.repeated_statements {
         0 => String::new(),
         count => format!(", with {} from the start", counted(count, "expression")),

@@ -175,7 +175,8 @@ class _Attempt:
             finally:
                 self.is_in_block = False
                 for program in self.programs:
-                    if program.code is None or program.is_stopping:
+                    # A program that was killed did not mean to leave its children behind.
+                    if program.code is None or program.code < 0 or program.is_stopping:
                         program.stop(self.notice_s)
                     else:
                         program.release()

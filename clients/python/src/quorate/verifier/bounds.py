@@ -72,7 +72,7 @@ class _Prefix:
         if self.form not in _SOUGHT or not self.sides or self.last < self.lead_in:
             return None
         found = f"{self.hits:,} hit{'s' * (self.hits > 1)}" if self.hits else f"no {_SOUGHT[self.form]}"
-        part = "" if self.part is None else f" in the `{self.form}` that is shared range {self.part}"
+        part = "" if self.part is None else f" in one `{self.form}` within the statement"
         hits = [_hit(point) for point in self.listed] + ["..."] * (len(self.listed) < self.hits)
         listed = f" (hits: {', '.join(hits)})" if self.form == "find" and self.listed else ""
         return f"{found} up to {self._name(self.last)}{part}, from {self._name(self.lead_in)} on{listed}"

@@ -20,7 +20,11 @@ impl Core {
         let start_ms = self.clock.start_date_ms();
         let is_due =
             self.participants.floor_start_ms.is_none_or(|last_ms| start_ms > last_ms + CLOCK_STEP_MS_MIN);
-        if is_due && self.followers_read_floors() {
+        if is_due && !self.followers_read_floors() {
+            warn!(
+                "a member or standby is older or has not answered, so this lock number or epoch may repeat after a restore"
+            );
+        } else if is_due {
             self.participants.floor_start_ms = Some(start_ms);
             let floor = unix_now_ms().saturating_mul(NUMBERS_PER_MS);
             if (self.next_number()..=FLOOR_MAX).contains(&floor) {

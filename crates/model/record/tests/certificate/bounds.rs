@@ -141,7 +141,7 @@ fn only_the_hits_up_to_the_bound_count() {
     for (statement, expected) in [
         ("find n in -20..30 if n != 0: n > 0", "2 hits up to n = -1"),
         ("count(a in 1..=2, b in 1..=25: a < b)", "2 hits up to a = 1, b = 20"),
-        ("count(n in 0..50: n > 0) == 2", "2 hits up to n = 19 in the `count` that is shared range 1"),
+        ("count(n in 0..50: n > 0) == 2", "2 hits up to n = 19 in one `count` within the statement"),
     ] {
         assert_eq!(proven(&running(statement, &[Hit, Hit, Undecided, Hit])), [expected]);
     }

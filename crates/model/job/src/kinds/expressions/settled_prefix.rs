@@ -98,6 +98,9 @@ impl SettledPrefix {
         let number = request_of(task).and_then(|request| request.header).map(|number| number as usize);
         let place = SearchPlace::of(text, scan, number);
         let name = |position| point_names::named(scan, &scan.point_at(position));
+        // Without hits, the rest begins with a whole row.
+        let has_gained =
+            self.hits > 0 || scan.point_at(self.next).first() != scan.point_at(lead_in(task)).first();
         Some(SettledSearch {
             form: scan.form(),
             part: u32::try_from(earlier_scans + 1).ok().filter(|_| !place.is_whole()),
@@ -106,7 +109,7 @@ impl SettledPrefix {
             count: self.hits,
             hits: self.listed.iter().map(|point| point_names::bare(point)).collect(),
             note: note_column(self.later_point(scan), &self.coverage.notes(&scan.headers())),
-            continuation: self.rest(scan, place).and_then(|rest| rest.statement(text)),
+            continuation: self.rest(scan, place).filter(|_| has_gained).and_then(|rest| rest.statement(text)),
         })
     }
 

@@ -69,7 +69,7 @@ impl SettledSearch {
             0 => format!("no {}", sought(form)),
             count => counted(count, "hit"),
         };
-        let part = self.part.map(|part| format!(" in the `{form}` that is shared range {part}"));
+        let part = self.part.map(|_| format!(" in one `{form}` within the statement"));
         format!("{found} up to {up_to}{}", part.unwrap_or_default())
     }
 
@@ -96,7 +96,9 @@ impl SettledSearch {
             lines => format!("expression {} of {}, ", line + 1, with_commas(lines.into())),
         };
         let finding = self.finding();
-        let mut clauses = vec![format!("{finding}, and unfinished beyond: {which}`{written}`")];
+        let from = &self.from;
+        let mut clauses =
+            vec![format!("{finding}, from {from} on, and unfinished beyond: {which}`{written}`")];
         clauses.extend((!hits.is_empty()).then(|| format!("hits: {}", self.list(&hits))));
         clauses.extend(self.note.clone());
         let continuation = self.continuation.as_deref().filter(|it| it.len() <= BOUND_CONTINUATION_BYTES_MAX);
