@@ -94,15 +94,17 @@ impl LedgerExpiry {
         });
         let report = report.await;
         let retry_at = Instant::now() + RETRY_DELAY.max(started.elapsed() * RETRY_FACTOR);
-        let was_over =
-            last.and_then(|last| last.report.ok()).is_some_and(|last| last.pressure() == LimitPressure::Over);
+        let last = last.and_then(|last| last.report.ok());
         let mut pressure = report.as_ref().map_or(LimitPressure::None, ExpiryReport::pressure);
         if let Ok(report) = report
             && report.excess_bytes > 0
         {
             let has_old_jobs = self.remove_oldest_values(report).await;
             // Removing old values is routine, unless it does not keep up.
-            if has_old_jobs && !(was_over && pressure == LimitPressure::Over) {
+            let falls_behind = last.is_some_and(|last| {
+                last.pressure() == LimitPressure::Over && report.excess_bytes >= last.excess_bytes
+            });
+            if has_old_jobs && !falls_behind {
                 pressure = LimitPressure::None;
             }
         }
