@@ -14,7 +14,7 @@ fn slow_worker(cluster: &mut Cluster) -> Process {
     cluster.worker(&WorkerSpec {
         name: "ada",
         operator: "ada",
-        misbehave: Some("slow=100ms"),
+        misbehave: Some("slow=1s"),
         ..WorkerSpec::default()
     })
 }
@@ -80,8 +80,8 @@ fn a_running_a_paused_and_an_abandoned_search_yield_their_bound() {
 fn the_job_that_goes_on_neither_skips_nor_repeats_a_hit() {
     let mut cluster = Cluster::start();
     let mut worker = slow_worker(&mut cluster);
-    let lines = ["let odd(x) = x % 2 == 1", "count(a in -3..=3, b in 1..=1000 if odd(b): b > a - 9)", "2^10"];
-    start(&cluster, "rows", &lines, "tasks = 300");
+    let lines = ["let odd(x) = x % 2 == 1", "count(a in -3..=3, b in 1..=3000 if odd(b): b > a - 9)", "2^10"];
+    start(&cluster, "rows", &lines, "tasks = 3000");
     succeeds(&cluster.run_client(&["abandon", "rows"]));
     let earlier = fetch_bound(&cluster, "rows", 3)["count"].as_u64().expect("a count");
     worker.end();
@@ -91,7 +91,7 @@ fn the_job_that_goes_on_neither_skips_nor_repeats_a_hit() {
     assert_eq!(code, Some(0), "{output}");
     let results = cluster.results();
     let answers: Vec<_> = results.value.lines().filter_map(|line| line.split('\t').next()).collect();
-    assert_eq!(answers, [&(3500 - earlier).to_string(), "1024"]);
+    assert_eq!(answers, [&(10_500 - earlier).to_string(), "1024"]);
     assert_eq!(results.report["job"], "rows-part-2");
 }
 

@@ -97,9 +97,7 @@ fn an_objection_withholds_the_bounds_of_all_lines() {
     let mut cluster = Cluster::start();
     let _mallory = slipping(&mut cluster, "mallory");
     let _ada = cluster.honest_workers(&["ada"]);
-    // The `first` delays the slip by some stages, so the first line has a bound by then.
-    let late_slip = format!("let m = first(j in 1..: j == 10^7): {}", STATEMENT.replace("10^6", "m // 10"));
-    let lines = ["find n in 1..: n == 2", &late_slip];
+    let lines = ["find n in 1..: n == 2", STATEMENT];
     let text = format!("name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = {lines:?}\n");
     let submitted = cluster.submit(&cluster.job_file("sums", &text));
     let is_held = |progress: &Value| progress["waiting"].to_string().contains("another worker to compare");

@@ -80,15 +80,15 @@ pub struct JobProgress {
     /// What the running search has found so far. Only the leader knows it.
     #[serde(default)]
     pub search: Option<Box<SearchProgress>>,
-    /// The same for a few more of the job's unfinished searches.
-    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
-    pub other_searches: Box<[SearchProgress]>,
     /// Whether an open job gets its tasks stage by stage, so that `permille` says nothing of what is left.
     #[serde(default)]
     pub open_ended: bool,
     /// Whether other jobs have the workers for now. That needs nobody's attention.
     #[serde(default)]
     pub queued: bool,
+    /// Like `search`, for a few more of the job's unfinished searches.
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    pub other_searches: Box<[SearchProgress]>,
 }
 
 /// What the accepted outcomes of a search's first tasks say.

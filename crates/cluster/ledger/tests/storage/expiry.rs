@@ -416,7 +416,13 @@ fn random_histories_stay_whole_under_expiry_archives_and_restarts() {
             }
         }
         assert_whole(open(aging.copy().path()).expect("a whole copy").reader(), &aging.entries);
-        aging.expire(TINY);
+        // A round stops early when kept entries return from an archive.
+        let last_block = (aging.entries.len() as u64 - 1) / 128;
+        for _ in 0..70 {
+            if base(aging.reader()) / 128 < last_block {
+                aging.expire(TINY);
+            }
+        }
         fs::create_dir_all(&archive).and_then(|()| fs::remove_dir_all(&archive)).expect("a folder");
         aging.assert_whole();
     }
