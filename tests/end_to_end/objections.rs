@@ -97,14 +97,33 @@ fn an_objection_withholds_the_bounds_of_all_lines() {
     let mut cluster = Cluster::start();
     let _mallory = slipping(&mut cluster, "mallory");
     let _ada = cluster.honest_workers(&["ada"]);
-    let lines = ["find n in 1..: n == 2", STATEMENT];
+    // The `first` delays the slip by some stages, so the first line has a bound by then.
+    let late_slip = format!("let m = first(j in 1..: j == 10^7): {}", STATEMENT.replace("10^6", "m // 10"));
+    let lines = ["find n in 1..: n == 2", &late_slip];
     let text = format!("name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = {lines:?}\n");
-    let submitted = cluster.submit(&cluster.job_file("sums", &text));
-    let is_held = |progress: &Value| progress["waiting"].to_string().contains("another worker to compare");
-    let progress = until(|| status(&cluster)["progress"].clone(), is_held);
+    let newest = || {
+        let jobs: Vec<Value> =
+            serde_json::from_slice(&cluster.run_client(&["status", "--json"]).stdout).expect("JSON");
+        jobs.last().cloned().unwrap_or_default()
+    };
+    let waits_for = |progress: &Value, whom: &str| progress["waiting"].to_string().contains(whom);
+    // A worker compares random points, so it may miss its slip. The job then waits as a plain dispute.
+    let attempt = |_| {
+        let submitted = cluster.submit(&cluster.job_file("sums", &text));
+        let progress =
+            until(|| newest()["progress"].clone(), |progress| waits_for(progress, "another worker"));
+        if waits_for(&progress, "to compare") {
+            return Some((submitted, progress));
+        }
+        succeeds(&cluster.run_client(&["abandon", "sums"]));
+        submitted.wait();
+        std::fs::remove_dir_all(cluster.folder().join("out")).expect("a folder of the test");
+        None
+    };
+    let (submitted, progress) = (0..40).find_map(attempt).expect("an objection");
     assert!(progress["accepted"].as_u64() > Some(2) && progress["search"].is_null(), "{progress}");
 
-    let early = cluster.run_client(&["result", "sums", "--out", "early"]);
+    let early = cluster.run_client(&["result", newest()["job"].as_str().expect("an id"), "--out", "early"]);
     assert_eq!(early.status.code(), Some(5), "{}", printed(&early));
     assert!(!cluster.folder().join("early").exists());
 
