@@ -51,7 +51,7 @@ impl LedgerReader {
     }
 }
 
-/// Copies the tables, except for those that only serve archives.
+/// Copies all tables but the list of archives and the paths of archived values. A copy has no archive.
 pub(crate) fn copy_tables(from: &ReadTransaction, to: &WriteTransaction) -> Result<(), redb::Error> {
     copy_table(from, to, META)?;
     copy_table(from, to, BLOCKS)?;
