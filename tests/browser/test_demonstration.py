@@ -46,6 +46,9 @@ class Demonstration(unittest.TestCase):
                     browser.click("#home")
                     browser.wait("document.querySelector('#jobs .strip .under-way') && document.querySelector('#lanes .bar.running')")
                     browser.wait(says("#jobs", "values/s"))
+            except AssertionError as error:
+                error.add_note(f"start {1 + is_last} of the script printed:\n{script.unread_output()}")
+                raise
             finally:
                 script.end()
         self.assertEqual(len(jobs), 2, "the second start has a vote of its own")
