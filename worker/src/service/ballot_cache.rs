@@ -11,6 +11,8 @@ use wire::{
 
 /// The maximum number of cached ballots. The oldest are evicted first.
 const BALLOTS_MAX: usize = 4096;
+/// A quicker computation is repeated. Workers lose thousands of races for those each second, and would cache them all.
+const COMPUTE_US_MIN: u64 = 50;
 
 /// Identifies a computation: job, task index, engine and formula.
 pub(crate) type ComputationKey = (JobId, u64, Engine, Formula);
@@ -38,6 +40,9 @@ pub(crate) struct BallotCache {
 impl BallotCache {
     /// Caches a ballot that was cast for a replica that the coordinator does not know.
     pub(crate) fn insert(&mut self, item: BundleItem<Ballot>) {
+        if item.compute_us < COMPUTE_US_MIN {
+            return;
+        }
         let key = key_of_ballot(&item.ballot);
         if self.by_key.insert(key, item).is_none() {
             self.order.push_back(key);
@@ -103,7 +108,7 @@ mod tests {
             audit: None,
             trace: None,
         };
-        BundleItem { ballot, outcome: Some(vec![7]), compute_us: 5, unit: None }
+        BundleItem { ballot, outcome: Some(vec![7]), compute_us: 500, unit: None }
     }
 
     fn lease(index: u64, number: u32, engine: Engine) -> Lease {
@@ -131,8 +136,15 @@ mod tests {
         assert!(cache.take(&lease(4, 1, Engine::Gpu)).is_none());
         let cached = cache.take(&lease(4, 1, Engine::Cpu)).expect("the ballot is cached");
         assert_eq!(cached.ballot.replica, replica(4, 1));
-        assert_eq!((cached.outcome, cached.compute_us), (Some(vec![7]), 5));
+        assert_eq!((cached.outcome, cached.compute_us), (Some(vec![7]), 500));
         assert!(cache.take(&lease(4, 2, Engine::Cpu)).is_none());
+    }
+
+    #[test]
+    fn a_ballot_that_took_microseconds_is_not_cached() {
+        let mut cache = BallotCache::default();
+        cache.insert(BundleItem { compute_us: 5, ..cast(4) });
+        assert!(cache.take(&lease(4, 1, Engine::Cpu)).is_none());
     }
 
     #[test]

@@ -10,7 +10,7 @@ pub mod correction;
 mod quorums;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
     time::Duration,
 };
@@ -134,7 +134,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
             device: compute::engine::cpu_name().into(),
             build: WorkerConfig::build().into(),
         },
-        running: BTreeMap::new(),
+        running: HashMap::new(),
         uncounted: BTreeMap::new(),
         batcher: BallotBatcher::default(),
         ballot_cache: BallotCache::default(),
@@ -178,10 +178,10 @@ struct Service {
     process: ProcessShare,
     /// The session with the coordinator, while the link is up.
     session: Option<CoordinatorSession>,
-    /// The failure domain common to all ballots. Engine, device and formula are set per ballot. The
-    /// coordinator sends the operator before the first lease.
+    /// The failure domain common to all ballots, with the device of the last one. Engine and formula are set per
+    /// ballot. The coordinator sends the operator before the first lease.
     domain: FailureDomain,
-    running: BTreeMap<ReplicaId, RunningReplica>,
+    running: HashMap<ReplicaId, RunningReplica>,
     /// Ballots, sent or not, that the coordinator has not yet counted.
     uncounted: BTreeMap<ReplicaId, Vec<BundleItem<Ballot>>>,
     /// Ballots to send at the end of this iteration of the event loop.
@@ -332,6 +332,10 @@ impl Service {
         }
     }
 
+    fn running_in_order(&self) -> BTreeMap<&ReplicaId, &RunningReplica> {
+        self.running.iter().collect()
+    }
+
     fn stop_computing(&self) {
         for running in self.running.values() {
             running.control.cancel();
@@ -351,7 +355,7 @@ impl Service {
         match event {
             LinkEvent::Introducing(reply) => {
                 self.refresh_engines();
-                let resumes = self.uncounted.keys().chain(self.running.keys()).copied();
+                let resumes = self.uncounted.keys().chain(self.running_in_order().into_keys()).copied();
                 // The link may have abandoned the attempt by now.
                 let _ = reply.send(resumes.take(RESUMES_MAX).collect());
             }
@@ -360,7 +364,8 @@ impl Service {
                 self.session =
                     Some(CoordinatorSession { outbox, connection, heartbeat, knows_quarantines: false });
                 self.domain.operator = operator.into();
-                let computing = self.running.iter().filter_map(|(id, work)| Some((work.key?, *id)));
+                let computing =
+                    self.running_in_order().into_iter().filter_map(|(id, work)| Some((work.key?, *id)));
                 let vote = self.uncounted.values().flatten().filter(|vote| vote.ballot.audit.is_none());
                 let vote = vote.map(|vote| (ballot_cache::key_of_ballot(&vote.ballot), vote.ballot.replica));
                 self.resumed = computing.chain(vote).collect();
@@ -598,27 +603,22 @@ impl Service {
         self.send(WorkerMessage::Failed { replica, reason, code: Some(code) }).await;
     }
 
-    fn ballots(&self, replica: ReplicaId, computed: Computed) -> Vec<BundleItem<Ballot>> {
+    fn ballots(&mut self, replica: ReplicaId, computed: Computed) -> Vec<BundleItem<Ballot>> {
         let Computed { short, digest, contradiction, formula, engine, unit, note, elapsed, audited, .. } =
             computed;
-        let FailureDomain { operator, build, .. } = self.domain.clone();
-        let build = if engine.engine == Engine::Gpu { format!("{build}{note}").into() } else { build };
-        let domain =
-            FailureDomain { operator, engine: engine.engine, formula, device: engine.device.into(), build };
+        if *self.domain.device != *engine.device {
+            self.domain.device = engine.device.into();
+        }
+        let mut domain = FailureDomain { engine: engine.engine, formula, ..self.domain.clone() };
+        if engine.engine == Engine::Gpu {
+            domain.build = format!("{}{note}", domain.build).into();
+        }
         let compute_us = u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX);
-        let vote = |digest, outcome| {
-            let ballot = Ballot {
-                replica,
-                worker: self.key.node_id(),
-                digest,
-                domain: domain.clone(),
-                audit: audited,
-                trace: None,
-            };
-            BundleItem { ballot, outcome, compute_us, unit }
-        };
-        let mut all = vec![vote(digest, short)];
-        all.extend(contradiction.map(|digest| vote(digest, None)));
+        let ballot =
+            Ballot { replica, worker: self.key.node_id(), digest, domain, audit: audited, trace: None };
+        let second = contradiction.map(|digest| Ballot { digest, ..ballot.clone() });
+        let mut all = vec![BundleItem { ballot, outcome: short, compute_us, unit }];
+        all.extend(second.map(|ballot| BundleItem { ballot, outcome: None, compute_us, unit }));
         all
     }
 
@@ -652,7 +652,10 @@ impl Service {
             self.session = None;
             self.too_large = None;
         }
-        let computing = self.running.iter().map(|(replica, running)| (*replica, running.control.permille()));
+        let computing = self
+            .running_in_order()
+            .into_iter()
+            .map(|(replica, running)| (*replica, running.control.permille()));
         let running: Vec<(ReplicaId, u16)> = computing.collect();
         let mut load = Some(self.process.load(self.executor.card_loads()));
         // An idle worker also sends a heartbeat, with an empty list.
