@@ -106,21 +106,10 @@ fn an_objection_withholds_the_bounds_of_all_lines() {
             serde_json::from_slice(&cluster.run_client(&["status", "--json"]).stdout).expect("JSON");
         jobs.last().cloned().unwrap_or_default()
     };
+    let submitted = cluster.submit(&cluster.job_file("sums", &text));
     let waits_for = |progress: &Value, whom: &str| progress["waiting"].to_string().contains(whom);
-    // A worker compares random points, so it may miss its slip. The job then waits as a plain dispute.
-    let attempt = |_| {
-        let submitted = cluster.submit(&cluster.job_file("sums", &text));
-        let progress =
-            until(|| newest()["progress"].clone(), |progress| waits_for(progress, "another worker"));
-        if waits_for(&progress, "to compare") {
-            return Some((submitted, progress));
-        }
-        succeeds(&cluster.run_client(&["abandon", "sums"]));
-        submitted.wait();
-        std::fs::remove_dir_all(cluster.folder().join("out")).expect("a folder of the test");
-        None
-    };
-    let (submitted, progress) = (0..40).find_map(attempt).expect("an objection");
+    let progress = until(|| newest()["progress"].clone(), |progress| waits_for(progress, "another worker"));
+    assert!(waits_for(&progress, "to compare"), "the worker has missed its slip: {progress}");
     assert!(progress["accepted"].as_u64() > Some(2) && progress["search"].is_null(), "{progress}");
 
     let early = cluster.run_client(&["result", newest()["job"].as_str().expect("an id"), "--out", "early"]);

@@ -115,7 +115,12 @@ impl<'s> ComparedEvaluator<'s> {
             return self.exact.evaluate(point, untested, carried);
         };
         let mut drawn = self.drawn_point(point).map(|(_, units)| (units, values_of(carried)));
-        let result = self.exact.evaluate(point, untested, carried)?;
+        let result = self.exact.evaluate(point, untested, carried);
+        if result.is_err() && drawn.is_some() {
+            // A point that lacks a lazy sum is evaluated again with it.
+            self.owes_point.store(true, Ordering::Relaxed);
+        }
+        let result = result?;
         let is_repeated = subject.comparison.is_repeated();
         let is_end = subject.scan.goal == Goal::Holds && result.value == PointValue::Boolean(false);
         // The variables of a `with` have changed by now.

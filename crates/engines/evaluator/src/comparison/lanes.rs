@@ -49,7 +49,7 @@ impl Subject {
         let choice = self.comparison.choice();
         let watched = match choice {
             Choice::Random => {
-                budget = self.comparison.chunk_budget().filter(|_| points > 0);
+                budget = self.comparison.chunk_budget(self.has_terms()).filter(|_| points > 0);
                 let count = |budget: ChunkBudget| {
                     (1 + budget.spendable_ns / WATCHED_POINT_NS).min(WATCHED_POINTS_MAX)
                 };

@@ -3,7 +3,8 @@
 //! 1. A short sum is compared in full. A longer one is compared by its step from an earlier point.
 //! 2. The rest of the point is compared as any other, with the sums that the fast pass has.
 //! 3. The rewrite that has taken the sums out is the same for every value of their variable. So the reference evaluates
-//!    both the user's text and the rewritten scan at a value where the sums are short.
+//!    both the user's text and the rewritten scan at a value where the sums are short. Each task does so for the first
+//!    values, because a thread in debt compares too few points to leave that to chance.
 //!
 //! A wrong sum may end the scan before the sample has many points. So a counterexample is also evaluated as it is written.
 
@@ -25,6 +26,10 @@ const STEP_TERMS_MAX: i128 = 1 << 12;
 const COUNTEREXAMPLE_TERMS_MAX: i128 = 1 << 17;
 /// The work for that evaluation. It takes about a quarter of a second.
 const COUNTEREXAMPLE_UNITS_MAX: u64 = 250_000_000;
+/// Each task compares the rewrite at this many first values, so that some of them pass a filter.
+const REWRITE_FIRST_VALUES: i128 = 8;
+/// The work for them all. It takes about two milliseconds.
+const REWRITE_FIRST_UNITS_MAX: u64 = 2_000_000;
 /// The rewrite is compared at one in 2^this of the other points.
 const REWRITE_RARITY_MIN: u32 = 2;
 /// Each doubling of the number of terms halves its frequency, up to this rarity.
@@ -67,7 +72,9 @@ impl Subject {
                 return Some(Contrast::new(format!("the running sum {fast}"), plain));
             }
         }
-        self.contrast_rewrite(evaluation, running, &at.point)
+        short_value(running, *value)
+            .and_then(|short| self.contrast_rewrite(evaluation, running, &at.point, short))
+            .or_else(|| self.contrast_first_rewrites(running, &at.point))
     }
 
     /// Evaluates the user's text at a counterexample, and so adds up its sums anew.
@@ -108,23 +115,28 @@ impl Subject {
         })
     }
 
-    /// The value with short sums follows from `point` alone, so that others can repeat the comparison.
+    fn contrast_first_rewrites(&self, running: &RunningSums, point: &[i128]) -> Option<Contrast> {
+        if !self.comparison.is_rewrite_due() {
+            return None;
+        }
+        let mut values = running.start()..running.start() + REWRITE_FIRST_VALUES;
+        self.comparison.evaluate(REWRITE_FIRST_UNITS_MAX, |mut evaluation| {
+            values.find_map(|value| self.contrast_rewrite(&mut evaluation, running, point, value))
+        })
+    }
+
+    /// Compares the user's text with the rewritten scan, at `point` with `value` for the variable of the sums.
     fn contrast_rewrite(
         &self,
         evaluation: &mut Evaluation<'_>,
         running: &RunningSums,
         point: &[i128],
+        value: i128,
     ) -> Option<Contrast> {
         let mut short = point.to_vec();
-        let value = &mut short[running.variable];
-        if value.saturating_sub(running.start()) >= SHORT_TERMS_MAX {
-            let draw = scrambled(u64::try_from(value.rem_euclid(1 << 64)).ok()?);
-            let rarity =
-                Some(draw.trailing_zeros().min(REWRITE_RARITY_MAX)).filter(|it| *it >= REWRITE_RARITY_MIN)?;
-            *value = running.start() + i128::from(draw >> (u64::BITS - rarity - 2));
-        }
+        short[running.variable] = value;
         let outer = &short[..running.variable];
-        let values = i128::MIN..short[running.variable];
+        let values = i128::MIN..value;
         let sum = |sum| self.add_terms(evaluation, sum, outer, Ok(Value::of(0)), values.clone());
         let sums: Vec<_> = running.sums.iter().map(sum).collect();
         let written = &self.comparison.scan.written;
@@ -146,6 +158,17 @@ impl Subject {
             ..contrast
         })
     }
+}
+
+/// Returns the value with short sums at which the rewrite is compared in place of `value`, if there is one. It follows from
+/// `value` alone, so that others can repeat the comparison.
+fn short_value(running: &RunningSums, value: i128) -> Option<i128> {
+    if value.saturating_sub(running.start()) < SHORT_TERMS_MAX {
+        return Some(value);
+    }
+    let draw = scrambled(u64::try_from(value.rem_euclid(1 << 64)).ok()?);
+    let rarity = draw.trailing_zeros().min(REWRITE_RARITY_MAX);
+    (rarity >= REWRITE_RARITY_MIN).then(|| running.start() + i128::from(draw >> (u64::BITS - rarity - 2)))
 }
 
 /// Returns the index of the sum's last term where its variable has `value`.

@@ -31,7 +31,7 @@ pub(crate) struct Stretch {
 impl Subject {
     /// Returns the points to compare, if any. The batch has room for `spare_runs` further runs.
     pub(crate) fn draw_stretch(&self, runs: &[PointRun], spare_runs: usize) -> Option<Stretch> {
-        let budget = self.comparison.chunk_budget().filter(|_| !runs.is_empty())?;
+        let budget = self.comparison.chunk_budget(self.has_terms()).filter(|_| !runs.is_empty())?;
         let run = random_index(runs.len());
         let points = runs[run].length;
         // Lengths of every magnitude occur, so that costly points are compared too.

@@ -53,6 +53,10 @@ pub(crate) struct Comparison {
     pub(super) draw_spacing: u32,
     pub(super) control: Control,
     chunks: AtomicU32,
+    /// The terms of running sums come first, and must not take the obligatory chunks from the points that read them.
+    term_chunks: AtomicU32,
+    /// Whether the rewrite of running sums is still to be compared at its first values.
+    owes_rewrite: AtomicBool,
     difference: OnceLock<Difference>,
 }
 
@@ -79,6 +83,8 @@ impl Comparison {
             draw_spacing: positions.div_ceil(DENSE_POSITIONS_MAX).clamp(1, DRAW_SPACING_MAX),
             control: control.clone(),
             chunks: AtomicU32::new(0),
+            term_chunks: AtomicU32::new(0),
+            owes_rewrite: AtomicBool::new(true),
             difference: OnceLock::new(),
         }))
     }
@@ -103,8 +109,9 @@ impl Comparison {
     }
 
     /// Returns `None` if nothing of the next chunk is compared. A chunk gets half of the allowance.
-    pub(super) fn chunk_budget(&self) -> Option<ChunkBudget> {
-        let number = self.chunks.fetch_add(1, Ordering::Relaxed).wrapping_add(1).max(1);
+    pub(super) fn chunk_budget(&self, has_terms: bool) -> Option<ChunkBudget> {
+        let chunks = if has_terms { &self.term_chunks } else { &self.chunks };
+        let number = chunks.fetch_add(1, Ordering::Relaxed).wrapping_add(1).max(1);
         let is_obligatory = number == OBLIGATORY_CHUNK_RATIO.pow(number.ilog(OBLIGATORY_CHUNK_RATIO));
         let balance_ns = allowance::balance_ns();
         let spendable_ns = (balance_ns / 2).max(0);
@@ -113,6 +120,12 @@ impl Comparison {
             spendable_ns: spendable_ns.cast_unsigned(),
             point_units: if balance_ns > 0 { POINT_UNITS_MAX } else { INDEBTED_POINT_UNITS_MAX },
         })
+    }
+
+    /// Returns whether to compare the rewrite of running sums at its first values now. A task does so once, and also
+    /// wherever it repeats a comparison.
+    pub(super) fn is_rewrite_due(&self) -> bool {
+        self.owes_rewrite.swap(false, Ordering::Relaxed) || matches!(self.choice, Choice::At(_))
     }
 
     /// Runs the reference with a budget of `work_units`.

@@ -119,6 +119,19 @@ fn a_slip_in_running_sums_is_found_and_every_worker_repeats_it_alike() {
 }
 
 #[test]
+fn a_slip_in_running_sums_is_found_by_a_task_that_compares_a_single_point() {
+    for body in ["sum(k in 1..=n: k % 7) <= 7*n + 100", "sum(k in 1..=n: 1/k) < n + 100"] {
+        for first in 200..220 {
+            let statement = format!("for n in {first}..=10^6: {body}");
+            let task = requested_task(&statement, 1);
+            let found = difference(&task, &CpuOnly, &slipping());
+            assert!(compare_at(&task, &found.place, &slipping()).unwrap().is_some(), "{found:?}");
+            assert_eq!(compare_at(&task, &found.place, &Control::default()), Ok(None));
+        }
+    }
+}
+
+#[test]
 fn a_counterexample_that_a_wrong_running_sum_causes_is_found_even_at_the_first_point() {
     for first in 5000..5020 {
         let statement = format!("for n in {first}..=10^6: sum(k in 1..=n: k % 2) == (n + 1) // 2");
