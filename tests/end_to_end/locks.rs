@@ -5,6 +5,7 @@
 use std::{
     fs,
     process::{Command, Stdio},
+    time::UNIX_EPOCH,
 };
 
 use quorate_tests::{
@@ -415,6 +416,19 @@ fn numbers_rise_after_the_recovery_of_a_member_that_has_seen_no_lock() {
     succeeds(&group.run_on_member(2, &["recover", "--yes"]));
     group.serve(2, &[]);
     assert!(Some(number_of(group.client(&["lock", "door"]))) > lost);
+}
+
+#[test]
+fn the_first_number_follows_the_clock_although_the_group_has_started_without_a_member() {
+    let mut group = crate::recovery::settled_group(3);
+    for member in 0..2 {
+        let file = group.state_dir(member).join("group/entry-levels.json");
+        until(|| fs::read_to_string(&file).unwrap_or_default(), |levels| levels.matches(":1").count() == 2);
+    }
+    (0..3).for_each(|member| group.kill(member));
+    (0..2).for_each(|member| group.serve(member, &[]));
+    let now_us = UNIX_EPOCH.elapsed().expect("a later date").as_millis() * 1000;
+    assert!(u128::from(number_of(group.client(&["lock", "door"]))) >= now_us);
 }
 
 #[test]

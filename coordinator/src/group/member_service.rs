@@ -2,7 +2,7 @@
 //! transfers of the files that the ledger refers to.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::{
         Arc, OnceLock, PoisonError, RwLock,
         atomic::{AtomicBool, Ordering},
@@ -39,6 +39,7 @@ use wire::{
 
 use super::{
     cosigning,
+    entry_levels::EntryLevels,
     member_calls::{call, other_members},
     recovery::GenerationKeeper,
     rotation::{self, RotationHost, RotationState},
@@ -107,7 +108,7 @@ pub(super) struct MemberService {
     /// Whether the last answer of some member said that it cannot decode the entries about participants.
     pub(super) has_member_without_participants: AtomicBool,
     /// The entry level that each other member has last named. One that is away and has never answered has 0.
-    pub(super) entry_levels: watch::Sender<BTreeMap<u64, u32>>,
+    pub(super) entry_levels: watch::Sender<EntryLevels>,
     roster: KnownRoster,
     /// Serves the links of peers. It is that of the last term in which this coordinator has led.
     pub(super) links: watch::Sender<Option<LinkServer>>,

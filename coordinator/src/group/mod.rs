@@ -15,6 +15,7 @@
 //! | `member_service.rs` | serves the requests of other coordinators |
 //! | `member_calls.rs` | lists the other members, and sends them requests |
 //! | `monitor.rs` | probes the other members and warns the operator |
+//! | `entry_levels.rs` | stores which entries the other members can read |
 //! | `absentees.rs` | names the members that do not answer, for those warnings |
 //! | `stop_warning.rs` | warns if a stop leaves the group without a majority |
 //! | `relocation.rs` | follows changes of addresses, and makes a leader resign that nobody can call |
@@ -32,6 +33,7 @@
 
 mod absentees;
 mod cosigning;
+mod entry_levels;
 pub(crate) mod hints;
 pub mod joining;
 pub mod launch;

@@ -26,7 +26,7 @@ use wire::{
 };
 
 use super::{
-    absentees,
+    absentees, entry_levels,
     member_calls::{call, other_members},
     member_service::MemberService,
 };
@@ -41,6 +41,7 @@ use crate::server::{
 };
 
 const PERIOD: Duration = Duration::from_millis(500);
+const NEW_MEMBER_PERIOD: Duration = Duration::from_millis(50);
 const ARCHIVE_PERIOD: Duration = Duration::from_secs(2);
 const PAGE_COUNT_PERIOD: Duration = Duration::from_secs(1);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -52,7 +53,9 @@ const AWAY_AFTER: Duration = Duration::from_secs(2);
 /// Runs until it is dropped. The loops are separate so that a stalled disk does not delay the probes.
 pub(super) async fn run(service: &MemberService, state_dir: &Path) {
     let reusable_bytes = AtomicU64::new(0);
+    service.entry_levels.send_replace(entry_levels::read(state_dir));
     tokio::join!(
+        entry_levels::store_changes(state_dir, service.entry_levels.subscribe()),
         probe_members(service),
         measure_locally(service),
         measure_disk(service, state_dir, &reusable_bytes),
@@ -68,7 +71,7 @@ async fn probe_members(service: &MemberService) {
     let mut known_entries: BTreeMap<u64, KnownEntries> = BTreeMap::new();
     let mut disks: BTreeMap<u64, Option<DiskFigures>> = BTreeMap::new();
     loop {
-        sleep(PERIOD).await;
+        pause_between_probes(service).await;
         let Some(group) = service.group() else { continue };
         let probes: JoinSet<_> = other_members(&group)
             .into_iter()
@@ -101,12 +104,12 @@ async fn probe_members(service: &MemberService) {
         service.members_read_units.store(all_read_units, Ordering::Relaxed);
         let has_earlier_member = answers.iter().flatten().any(|known| !known.reads_participants);
         service.has_member_without_participants.store(has_earlier_member, Ordering::Relaxed);
-        let level_of = |member: &Member| {
-            let said = known_entries.get(&member.number).map(|known| known.entry_level);
-            let is_away = away.iter().any(|absent| absent.number == member.number);
-            Some((member.number, said.or(is_away.then_some(0))?))
-        };
-        service.entry_levels.send_replace(other_members(&group).iter().filter_map(level_of).collect());
+        service.entry_levels.send_modify(|levels| {
+            levels.extend(known_entries.iter().map(|(number, known)| (*number, known.entry_level)));
+            for member in &away {
+                levels.entry(member.number).or_insert(0);
+            }
+        });
         let voters = |members: &[Member]| members.iter().filter(|member| member.votes).count();
         let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
         let with_disk = |member: Member| Some((member.address, (*disks.get(&member.number)?)?));
@@ -117,6 +120,15 @@ async fn probe_members(service: &MemberService) {
             absentees::record(health, away, service.roster());
             health.clock_offsets_ms = clock_offsets_ms;
         });
+    }
+}
+
+/// Ends early for a new member, so that its entry level is stored before it can fail.
+async fn pause_between_probes(service: &MemberService) {
+    let end = Instant::now() + PERIOD;
+    sleep(NEW_MEMBER_PERIOD).await;
+    while Instant::now() < end && service.entry_level().is_some() {
+        sleep(NEW_MEMBER_PERIOD).await;
     }
 }
 
