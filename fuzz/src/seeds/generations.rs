@@ -18,7 +18,7 @@ pub(super) fn report() -> Box<GenerationReport> {
         Generation { number: 1, founder, began_ms: 9, base, members: members.clone() }.sign(&worker(1));
     let copies = vec![signed.signature];
     let own = GenerationClaim { lineage: vec![signed], addresses: vec![address.clone()], members: vec![2] };
-    let kept = Some(KeptEntries { from: 7, count: 3 });
+    let kept = Some(KeptEntries { from: 7, count: 3, is_upper_bound: true });
     Box::new(GenerationReport {
         instance: 5,
         address: address.clone(),

@@ -271,36 +271,41 @@ impl GenerationKeeper {
         let applied = disk.head().head.tree.size;
         let logged = task::spawn_blocking(move || trees_in_log(&disk)).await.ok()?;
         let size = logged.last().map_or(applied, |tree| tree.size);
+        let continues = |tree| leader.holds(GenerationRequest::Continues(tree));
         // Entries that cannot be compared any more count as lacking, so that the owner decides about them.
-        let continues = |tree| async move {
-            match leader.holds(GenerationRequest::Continues(tree)).await {
-                Err(AskFailure::Expired(_)) => Ok(false),
-                answer => answer,
-            }
-        };
+        let kept = |from, is_upper_bound| Some(KeptEntries { from, count: size - from, is_upper_bound });
+        let mut has_log_expired = false;
         for tree in logged.into_iter().rev() {
-            if continues(tree).await.ok()? {
-                return Some(KeptEntries { from: tree.size, count: size - tree.size });
+            match continues(tree).await {
+                Ok(true) => return kept(tree.size, has_log_expired),
+                Ok(false) => {}
+                Err(AskFailure::Expired(_)) => has_log_expired = true,
+                Err(_) => return None,
             }
         }
         // The search starts at the end, because old entries may be in an archive that is not at hand.
-        let mut shared = self.context.disk.reader().expired().ok()?.map_or(0, |expired| expired.base);
-        let mut unshared = applied + 1;
+        let own_base = self.context.disk.reader().expired().ok()?.map_or(0, |expired| expired.base);
+        let mut untried = own_base.max(1)..applied + 1;
+        let mut shared = 0;
         let mut step = 1_u64;
-        while shared + 1 < unshared {
-            let tried = unshared.saturating_sub(step).max(shared.midpoint(unshared));
-            let is_shared = match cosigning::root(self.context.disk.reader(), tried).await {
-                Some(tree) => continues(tree).await.ok()?,
-                None => false,
+        while !untried.is_empty() {
+            let tried = untried.end.saturating_sub(step).max(untried.start.midpoint(untried.end));
+            let answer = match cosigning::root(self.context.disk.reader(), tried).await {
+                Some(tree) => continues(tree).await,
+                None => Ok(false),
             };
-            if is_shared {
-                shared = tried;
-            } else {
-                unshared = tried;
+            match answer {
+                Ok(true) => {
+                    shared = tried;
+                    untried.start = tried + 1;
+                }
+                Ok(false) => untried.end = tried,
+                Err(AskFailure::Expired(expired)) => untried.start = expired.base.max(tried + 1),
+                Err(_) => return None,
             }
             step = step.saturating_mul(2);
         }
-        Some(KeptEntries { from: shared, count: size - shared })
+        kept(shared, has_log_expired || shared + 1 < untried.end)
     }
 }
 
@@ -336,7 +341,7 @@ fn learn_from_fellow(stored: &mut StoredGenerations, theirs: &GenerationReport) 
     }
 }
 
-fn learn_kept_entries(stored: &mut StoredGenerations, theirs: &GenerationReport) {
+pub(super) fn learn_kept_entries(stored: &mut StoredGenerations, theirs: &GenerationReport) {
     for notice in theirs.notices.iter().filter(|notice| notice.kept.is_some()) {
         stored.add_notice(notice);
     }

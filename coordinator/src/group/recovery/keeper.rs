@@ -302,6 +302,7 @@ fn describe(superseded: &Supersession) -> String {
     let ledger = match kept {
         None => "has not been compared with the cluster's yet",
         Some(kept) if kept.count == 0 => "has no entry that the cluster lacks",
+        Some(kept) if kept.is_upper_bound => "may have entries that the cluster lacks",
         Some(_) => "has entries that the cluster lacks",
     };
     format!("{cause}. The ledger here {ledger}")

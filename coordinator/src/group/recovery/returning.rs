@@ -24,6 +24,7 @@ use wire::{generation::GenerationRequest, token::Token};
 
 use super::{
     asking::{AskFailure, AskedCoordinator, ReportSurvey},
+    hearing::learn_kept_entries,
     rule::first_foreign,
     stored::{GENERATIONS_FILE, StoredGenerations},
 };
@@ -87,7 +88,7 @@ pub(crate) async fn prepare_join(
         remove_file(state_dir, GENERATIONS_FILE).map_err(failed())?;
         return Ok(true);
     }
-    let stored = StoredGenerations::read(state_dir).map_err(failed())?;
+    let mut stored = StoredGenerations::read(state_dir).map_err(failed())?;
     let ignored = |reason: &str| {
         eprintln!("--join is ignored, because {reason}");
         Ok(false)
@@ -106,18 +107,19 @@ pub(crate) async fn prepare_join(
         loop {
             let (asked, report) = survey.next().await?;
             if report.successor.is_none() {
-                return Some((asked, report.own.lineage));
+                return Some((asked, report));
             }
         }
     };
-    let Ok(Some((asked, lineage))) = timeout(SURVEY_TIMEOUT, first_running).await else {
+    let Ok(Some((asked, report))) = timeout(SURVEY_TIMEOUT, first_running).await else {
         return if stored.superseded.is_some() {
             ignored("the token names no running coordinator")
         } else {
             Ok(true)
         };
     };
-    let is_own = lineage == stored.successor().map_or(&stored.lineage, |successor| &successor.lineage)[..];
+    let lineage = &report.own.lineage;
+    let is_own = lineage == stored.successor().map_or(&stored.lineage, |successor| &successor.lineage);
     if is_own && asked.holds(GenerationRequest::IsRevoked(membership.member)).await == Ok(true) {
         return Err(CommandError::refused(
             "this coordinator is revoked; ask the cluster's operator".to_owned(),
@@ -133,11 +135,13 @@ pub(crate) async fn prepare_join(
     let tree = tree.map_err(failed())?.head.tree;
     let members =
         group::stored_members(&stopped_journal(state_dir).map_err(ServeError::from)?).map_err(failed())?;
-    let is_newer = first_foreign(&stored.lineage, &lineage).is_some_and(|signed| {
+    let is_newer = first_foreign(&stored.lineage, lineage).is_some_and(|signed| {
         signed.is_signed_by_member() && members.contains_key(&signed.generation.founder.number())
     });
     let is_continued =
         (is_own || is_newer) && asked.holds(GenerationRequest::Continues(tree)).await == Ok(true);
+    // The owner may have acknowledged the kept entries while this member was stopped.
+    learn_kept_entries(&mut stored, &report);
     if !(is_continued || is_own && stored.may_give_up_ledger()) {
         return ignored(
             "the token's cluster is of another generation; if it is the right one, see `coordinator status`, or \

@@ -98,6 +98,9 @@ pub struct KeptEntries {
     /// The position of the first entry.
     pub from: u64,
     pub count: u64,
+    /// Whether the other ledger may have some of them, because the fork lies among expired entries.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_upper_bound: bool,
 }
 
 /// A fork of the ledger that the operator must look at.

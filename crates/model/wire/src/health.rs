@@ -156,10 +156,17 @@ impl ForkNotice {
 
     fn details(&self) -> String {
         let finding = match self.kept {
-            Some(KeptEntries { from, count }) => format!(
-                "after a recovery the cluster lacks {count} of the entries there, which clients may have been told; stop \
-                 that member, read them on its machine with `coordinator ledger show --from {from}`"
-            ),
+            Some(KeptEntries { from, count, is_upper_bound }) => {
+                let loss = if is_upper_bound {
+                    format!("may lack up to {count} of the entries there (too many have expired to compare them)")
+                } else {
+                    format!("lacks {count} of the entries there")
+                };
+                format!(
+                    "after a recovery the cluster {loss}, which clients may have been told; stop that member, read them \
+                     on its machine with `coordinator ledger show --from {from}`"
+                )
+            }
             None => "a coordinator there has led with this cluster's key and a ledger of its own; stop one of the two \
                      clusters, or change the key if they still share it"
                 .to_owned(),
