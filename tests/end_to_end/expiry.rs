@@ -223,8 +223,63 @@ fn when_needed_entries_fill_the_limit_the_oldest_jobs_go_and_then_writes_are_ref
         || write_values(cluster.address(), &cluster.state_dir(), 400, 400).map_err(|error| error.to_string());
     let refusal = until(fill, Result::is_err).expect_err("checked");
     assert!(refusal.contains("cannot expire") && refusal.contains(LIMIT_KEY), "{refusal}");
+    assert!(printed(&cluster.run_client(&["status"])).contains("lists exceed that by"));
     succeeds(&cluster.run_client(&["result", "newest"]));
     succeeds(&cluster.run_client(&["get", "flood/0"]));
     succeeds(&cluster.run_client(&["propose", LIMIT_KEY, "100MB"]));
     until(|| cluster.run_client(&["propose", "team/leader", "ada"]), |output| output.status.success());
+}
+
+/// Writes `count` long values through one member.
+fn write_on(group: &CoordinatorGroup, member: usize, count: u32) {
+    until(|| write_values(group.address(member), &group.state_dir(member), count, 4), Result::is_ok)
+        .expect("checked");
+}
+
+/// Stops the group, and lets member 2 go on alone. Returns the size of the ledger that it has taken over.
+fn recover_last_member(group: &mut CoordinatorGroup, flags: &[&str]) -> u64 {
+    group.stop();
+    succeeds(&group.run_on_member(2, &["recover", "--yes"]));
+    let size = size(&group.state_dir(2));
+    group.serve(2, flags);
+    size
+}
+
+/// Lets member 0 return, and waits for the leader's warning about its entries.
+fn warning_of_kept_entries(group: &mut CoordinatorGroup) -> String {
+    group.serve(0, &[]);
+    until(|| printed(&group.run_on_member(2, &["status"])), |status| status.contains("entries kept"))
+}
+
+#[test]
+fn a_member_whose_fork_has_expired_shows_all_lost_values_and_joins_at_its_next_start() {
+    let mut group = crate::recovery::settled_group(3);
+    group.kill(2);
+    succeeds(&group.run_client(&["propose", "only/old", "precious"]));
+    succeeds(&group.run_client(&["propose", LIMIT_KEY, LIMIT]));
+    write_on(&group, 0, 600);
+    wait_for_base(&group.state_dir(0), 0);
+    recover_last_member(&mut group, &[]);
+    let warning = warning_of_kept_entries(&mut group);
+    assert!(warning.contains("may lack up to") && warning.contains("--from 0`"), "{warning}");
+
+    group.kill(0);
+    assert!(succeeds(&locally(&group.state_dir(0), &["ledger", "show", "--from", "0"])).contains("only/old"));
+    succeeds(&group.run_on_member(2, &["recover", "--acknowledge"]));
+    let token = succeeds(&group.run_on_member(2, &["token", "--coordinator"]));
+    group.serve(0, &["--join", &token]);
+    group.process(0).wait_until_printed("shares the ledger now");
+}
+
+#[test]
+fn a_fork_just_after_the_leaders_base_is_found_exactly() {
+    let mut group = crate::recovery::settled_group(3);
+    write_on(&group, 0, 400);
+    until(|| size(&group.state_dir(2)), |size| *size > 400);
+    group.kill(2);
+    write_on(&group, 0, 300);
+    let fork = recover_last_member(&mut group, &["--keep-ledger", LIMIT]);
+    wait_for_base(&group.state_dir(2), 0);
+    let warning = warning_of_kept_entries(&mut group);
+    assert!(warning.contains("cluster lacks") && warning.contains(&format!("--from {fork}`")), "{warning}");
 }

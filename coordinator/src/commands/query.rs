@@ -80,6 +80,9 @@ fn print_expiry(expiry: &ExpiryStatus) {
     if let Some(limit_bytes) = expiry.limit_bytes {
         println!("the ledger keeps up to {}", ByteSize(limit_bytes));
     }
+    if expiry.overrun_bytes > 0 {
+        println!("its entries and the jobs' lists exceed that by {}", ByteSize(expiry.overrun_bytes));
+    }
     if let Some(ExpiredEntries { base, until_ms, .. }) = expiry.expired {
         println!(
             "the ledger is complete since {} (position {base}); earlier entries have expired",

@@ -52,6 +52,10 @@ struct LastRound {
 }
 
 impl LastRound {
+    fn overrun_bytes(&self) -> u64 {
+        self.report.as_ref().map_or(0, |report| report.used_bytes.saturating_sub(self.limit.bytes))
+    }
+
     fn is_outdated(&self, ledger: &LedgerReader) -> bool {
         let may_retry = Instant::now() >= self.retry_at;
         match &self.report {
@@ -138,6 +142,7 @@ impl LedgerExpiry {
             expired,
             pressure: last.map_or(LimitPressure::None, |last| last.pressure),
             failure: last.and_then(|last| last.report.as_ref().err()).map(ToString::to_string),
+            overrun_bytes: last.map_or(0, LastRound::overrun_bytes),
         };
         if let Some(expired) = expired
             && self.health.borrow().expiry.expired != Some(expired)

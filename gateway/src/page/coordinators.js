@@ -37,10 +37,11 @@ function diskFact({ address, ledger_bytes, reusable_bytes, room_bytes }) {
 }
 
 function diskFacts(disks) {
-  const { limit_bytes, expired } = disks.find((disk) => disk.expiry)?.expiry ?? {};
+  const { limit_bytes, overrun_bytes, expired } = disks.find((disk) => disk.expiry)?.expiry ?? {};
   return definitions({
     ...Object.fromEntries(disks.map(diskFact)),
     "the ledger keeps up to": limit_bytes && byteSize(limit_bytes),
+    "entries and lists exceed that by": overrun_bytes && byteSize(overrun_bytes),
     "entries have expired up to": expired && moment(expired.until_ms),
   });
 }

@@ -23,7 +23,9 @@ pub enum NoRoom {
          machine, {DISK_REMEDY}"
     )]
     DiskFull { address: String, free: ByteSize, needed: ByteSize },
-    #[error("the jobs and values that cannot expire exceed the ledger's limit of {0}; {LIMIT_REMEDY}")]
+    #[error(
+        "the jobs and values that cannot expire yet exceed the ledger's limit of {0}; if this lasts, {LIMIT_REMEDY}"
+    )]
     LimitExceeded(ByteSize),
     /// Other work goes on.
     #[error(

@@ -60,11 +60,14 @@ pub struct ExpiryStatus {
     pub pressure: LimitPressure,
     /// Why the last attempt to let entries expire has failed.
     pub failure: Option<String>,
+    /// How far the entries and the jobs' lists exceeded the limit after that attempt.
+    pub overrun_bytes: u64,
 }
 
 /// What the owner can do when the entries that cannot expire fill the limit.
 pub const LIMIT_REMEDY: &str = "raise the limit with `coordinator propose cluster/keep-ledger SIZE`, delete agreed \
-                                values, or `abandon` a long job, fetch its `result` and `forget` it";
+                                values, `forget` a finished job, or fetch the `result` of a long search and then \
+                                `abandon` and `forget` it";
 
 impl ExpiryStatus {
     /// Returns the limit if the entries that cannot expire exceed it.
