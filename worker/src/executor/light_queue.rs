@@ -104,21 +104,24 @@ fn run(queue: &Arc<LightQueue>, executor: Executor) {
     let began = Instant::now();
     let mut buffered: Vec<Completed> = Vec::new();
     let mut flushed_at = began;
+    let mut now = began;
     let mut last_took = Duration::ZERO;
     // Covers the buffered results.
     let mut stay = None;
     while let Some((work, bytes)) = queue.dequeue(&executor) {
         let is_same_job = buffered.last().is_none_or(|last| last.replica.job == work.replica.job);
-        let may_hold = is_same_job && last_took < QUICK_TASK_MAX && flushed_at.elapsed() < BUFFER_TIME_MAX;
+        let may_hold = is_same_job && last_took < QUICK_TASK_MAX && now - flushed_at < BUFFER_TIME_MAX;
         if buffered.len() >= FRAME_ITEMS_MAX || !may_hold {
             flush(&executor, &mut buffered, stay.take());
-            flushed_at = Instant::now();
+            now = Instant::now();
+            flushed_at = now;
         }
-        let start = Instant::now();
+        let start = now;
         let check = *stay.get_or_insert_with(|| executor.units.begin_shared_stay());
         buffered.extend(compute(&executor, work, &bytes, check));
-        last_took = start.elapsed();
-        if began.elapsed() > TIME_SLICE {
+        now = Instant::now();
+        last_took = now - start;
+        if now - began > TIME_SLICE {
             flush(&executor, &mut buffered, stay);
             return queue.spawn(executor);
         }

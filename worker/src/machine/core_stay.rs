@@ -6,7 +6,7 @@
 
 use std::{
     cell::RefCell,
-    fs::{self, File},
+    fs::File,
     os::unix::fs::FileExt as _,
     sync::atomic::{AtomicUsize, Ordering},
     time::{Duration, Instant},
@@ -89,7 +89,7 @@ impl SchedulerCounts {
     fn read_migrations_after(&mut self, age: Duration) -> bool {
         let is_due = self.migrations_read_at.is_none_or(|read_at| read_at.elapsed() >= age);
         if is_due {
-            self.migrations = fs::read_to_string(MIGRATIONS_PATH).ok().and_then(|text| migrations_in(&text));
+            self.migrations = read_migrations();
             self.migrations_read_at = Some(Instant::now());
         }
         is_due
@@ -111,6 +111,14 @@ fn turns_in(file: &File) -> Option<u64> {
     let turns = std::str::from_utf8(&bytes[..length]).ok()?.split_ascii_whitespace().nth(2)?.parse().ok()?;
     // A kernel that does not count writes 0.
     (turns > 0).then_some(turns)
+}
+
+fn read_migrations() -> Option<u64> {
+    // The count is among the first lines, so one read suffices.
+    let mut bytes = [0; 4096];
+    let length = File::open(MIGRATIONS_PATH).ok()?.read_at(&mut bytes, 0).ok()?;
+    let (whole_lines, _) = std::str::from_utf8(&bytes[..length]).ok()?.rsplit_once('\n')?;
+    migrations_in(whole_lines)
 }
 
 fn migrations_in(text: &str) -> Option<u64> {

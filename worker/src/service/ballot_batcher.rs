@@ -17,6 +17,10 @@ pub(crate) struct BallotBatcher {
 }
 
 impl BallotBatcher {
+    pub(crate) fn reserve(&mut self, ballots: usize) {
+        self.ballots.reserve(ballots);
+    }
+
     pub(crate) fn enqueue(&mut self, vote: impl IntoIterator<Item = BundleItem<Ballot>>) {
         self.ballots.extend(vote);
     }

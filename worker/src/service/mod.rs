@@ -546,6 +546,7 @@ impl Service {
     }
 
     async fn complete(&mut self, completed: Vec<Completed>) {
+        self.batcher.reserve(completed.len());
         for Completed { replica, result } in completed {
             let replica = self.reassigned.remove(&replica).unwrap_or(replica);
             if matches!(result, Err(NotComputed::Cancelled)) {
@@ -571,8 +572,8 @@ impl Service {
                         self.send_heartbeat(runs.collect()).await;
                     }
                     let vote = self.ballots(replica, computed);
-                    self.uncounted.insert(replica, vote.clone());
-                    self.batcher.enqueue(vote);
+                    self.batcher.enqueue(vote.iter().cloned());
+                    self.uncounted.insert(replica, vote);
                 }
                 (Ok(_), None) | (Err(NotComputed::Cancelled), _) => {}
                 (Err(NotComputed::Failed(reason)), _) => self.fail(replica, RefusalCode::Other, reason).await,

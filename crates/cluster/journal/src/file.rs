@@ -15,6 +15,9 @@
 use std::{io, ops::Range};
 
 use redb::StorageBackend;
+use wire::codec;
+
+use crate::contents::JournalOp;
 
 /// Many disks write a block of this size atomically.
 pub(crate) const BLOCK_BYTES: usize = 4096;
@@ -141,22 +144,20 @@ impl JournalFile {
 
     /// Writes a record durably and returns its padded length. If `is_first` is set, the record starts a new
     /// generation.
-    pub(crate) fn write(&mut self, body: &[u8], is_first: bool) -> io::Result<u64> {
+    pub(crate) fn write(&mut self, operations: &[JournalOp], is_first: bool) -> io::Result<u64> {
         if is_first && self.cursor.offset > 0 {
             self.cursor.generation += 1;
             self.cursor.offset = 0;
         }
-        let length = (HEADER_BYTES + body.len()).next_multiple_of(BLOCK_BYTES);
-        let mut record = Vec::with_capacity(length);
-        for field in [
-            &[0; 32][..],
-            &self.cursor.salt,
-            &self.cursor.generation.to_le_bytes(),
-            &(body.len() as u64).to_le_bytes(),
-            body,
-        ] {
-            record.extend_from_slice(field);
-        }
+        let body_bytes_max: usize = operations.iter().map(JournalOp::length_bytes).sum();
+        let mut record = Vec::with_capacity((HEADER_BYTES + body_bytes_max).next_multiple_of(BLOCK_BYTES));
+        record.resize(HEADER_BYTES, 0);
+        codec::encode_into(&mut record, &operations);
+        let body_bytes = (record.len() - HEADER_BYTES) as u64;
+        let fields =
+            [&self.cursor.salt[..], &self.cursor.generation.to_le_bytes(), &body_bytes.to_le_bytes()];
+        record[32..HEADER_BYTES].copy_from_slice(&fields.concat());
+        let length = record.len().next_multiple_of(BLOCK_BYTES);
         let checksum = blake3::hash(&record[32..]);
         record[..32].copy_from_slice(checksum.as_bytes());
         record.resize(length, 0);

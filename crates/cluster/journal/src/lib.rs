@@ -141,11 +141,7 @@ impl Journal {
             }
         };
         if !operations.is_empty() {
-            let body = codec::encode_with_capacity(
-                &operations,
-                operations.iter().map(JournalOp::length_bytes).sum(),
-            );
-            let written_bytes = file.write(&body, is_first).inspect_err(|_| *guard = None)?;
+            let written_bytes = file.write(&operations, is_first).inspect_err(|_| *guard = None)?;
             self.staged().bytes_since_checkpoint += written_bytes;
         }
         Ok(())

@@ -43,7 +43,7 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 #[inline(never)]
 pub fn encode_message<T: Serialize>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(INITIAL_CAPACITY_BYTES);
-    rmp_serde::encode::write_named(&mut bytes, value).expect(ALWAYS_ENCODES);
+    rmp_serde::encode::write_named(&mut AppendingWriter(&mut bytes), value).expect(ALWAYS_ENCODES);
     bytes
 }
 
@@ -52,8 +52,37 @@ pub fn encode_message<T: Serialize>(value: &T) -> Vec<u8> {
 #[inline(never)]
 pub fn encode_with_capacity<T: Serialize>(value: &T, capacity_bytes: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(capacity_bytes);
-    rmp_serde::encode::write(&mut bytes, value).expect(ALWAYS_ENCODES);
+    encode_into(&mut bytes, value);
     bytes
+}
+
+/// Appends what [`encode`] returns to `bytes`.
+#[inline(never)]
+pub fn encode_into<T: Serialize>(bytes: &mut Vec<u8>, value: &T) {
+    rmp_serde::encode::write(&mut AppendingWriter(bytes), value).expect(ALWAYS_ENCODES);
+}
+
+/// Writes to a vector. Most writes are a single marker byte, for which the vector's own writer would call `memcpy`.
+struct AppendingWriter<'b>(&'b mut Vec<u8>);
+
+impl io::Write for AppendingWriter<'_> {
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.write_all(bytes).map(|()| bytes.len())
+    }
+
+    #[inline]
+    fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
+        match bytes {
+            [byte] => self.0.push(*byte),
+            _ => self.0.extend_from_slice(bytes),
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Decodes a value that fills `bytes` exactly.

@@ -156,7 +156,11 @@ impl ExpressionSplit {
     }
 
     pub(super) fn unit_of_task(&self, index: u64) -> Option<&SplitUnit> {
-        self.units.get(self.units.partition_point(|unit| unit.end_task() <= index))
+        // Without shared lines, each unit is one task.
+        let guess = usize::try_from(index).ok().and_then(|index| self.units.get(index));
+        guess
+            .filter(|unit| (unit.first_task.into()..unit.end_task()).contains(&index))
+            .or_else(|| self.units.get(self.units.partition_point(|unit| unit.end_task() <= index)))
     }
 
     /// Returns the units from the one with expression `number` on, and the number of its expressions before that one.
