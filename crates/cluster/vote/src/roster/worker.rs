@@ -23,7 +23,8 @@ const LIGHT_MIN: u32 = 2;
 /// The compute time up to which a task is quick, that is, cheaper than its messages. A worker gets extra
 /// leases for quick tasks, so that it computes one frame while the coordinator counts another.
 const QUICK_US: u64 = 50;
-const EXTRA_LEASES_MAX: u32 = 64;
+/// A worker with one slot then has leases for two full frames.
+const EXTRA_LEASES_MAX: u32 = 192;
 /// The number of quick ballots after which extra leases start. A short job would gain nothing from them.
 const BALLOTS_BEFORE_EXTRA: u32 = 256;
 /// The number of quick ballots that earn one extra lease. Workers that got many extra leases at once would

@@ -212,8 +212,8 @@ fn a_slow_worker_keeps_its_lease_if_no_other_can_take_the_seat() {
 fn a_worker_gets_extra_leases_while_its_tasks_take_microseconds() {
     let mut cluster = PaceCluster::new(3, 10_000);
     let workers: Vec<_> = cluster.keys.keys().copied().collect();
-    for (compute_us, held) in [(10, 128), (1_000, 64)] {
-        for worker in workers.iter().cycle().take(3 * 1500) {
+    for (ballots, compute_us, held) in [(3500, 10, 256), (500, 1_000, 64)] {
+        for worker in workers.iter().cycle().take(3 * ballots) {
             cluster.answer(*worker, compute_us, 0);
         }
         assert_eq!(cluster.held(workers[0]), held);
