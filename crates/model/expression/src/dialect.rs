@@ -33,6 +33,12 @@ impl Dialect {
         self >= Self::JobNames
     }
 
+    /// Returns whether definitions are inlined, and kernels compute with fractions.
+    #[must_use]
+    pub fn has_general_rewrites(self) -> bool {
+        self >= Self::JobNames
+    }
+
     /// Returns whether the parser resolves the name of `function`. The basic dialect does so to say that it lacks it.
     pub(crate) fn resolves_function(self, function: Function) -> bool {
         use Function as F;

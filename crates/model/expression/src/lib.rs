@@ -129,7 +129,7 @@ pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseErr
         run_in(text, dialect, NameScope::default(), statement)?;
     Ok(match rest {
         Statement::Range(range) => {
-            Some(Scan::of_range(&range.variable, range.first..=range.last, range.body))
+            Some(Scan { dialect, ..Scan::of_range(&range.variable, range.first..=range.last, range.body) })
         }
         Statement::Scan(scan) => (!dialect.has_searches() || scan.is_static()).then_some(*scan),
         Statement::Plain(expression) => PlainStatement {

@@ -33,6 +33,7 @@ pub enum Captured {
 /// A statement, with its leading `let`s apart from the rest.
 #[derive(Debug)]
 pub struct ScanSource {
+    dialect: Dialect,
     constants: Vec<Expression>,
     statement: Statement,
 }
@@ -62,7 +63,7 @@ struct Place {
 }
 
 impl ScanSource {
-    /// Parses `text` in the newest dialect. A text of [`Dialect::Searches`] has the same scans there.
+    /// Parses `text` in the newest dialect.
     ///
     /// # Errors
     /// Returns the first error in `text`.
@@ -78,7 +79,7 @@ impl ScanSource {
             Statement::Scan(scan) => scan.constants.clone(),
             _ => parts.constants.clone(),
         };
-        Ok(Self { constants, statement: parts.joined() })
+        Ok(Self { dialect, constants, statement: parts.joined() })
     }
 
     #[must_use]
@@ -244,7 +245,7 @@ impl ScanSource {
                 None => self.whole_reducer().filter(|site| site.reducer == Reducer::Count)?,
             };
             let constants = self.captured_constants(captured, site.scope, site.leading)?;
-            Scan::of_reducer(constants, site.reducer, site.header, site.body, Dialect::Searches)?
+            Scan::of_reducer(constants, site.reducer, site.header, site.body, self.dialect)?
         };
         Some(scan.with_running_sums())
     }

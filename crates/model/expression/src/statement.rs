@@ -111,7 +111,7 @@ fn search(input: &mut ParserInput<'_>, goal: Goal, constants: Vec<Expression>) -
         let last = *values.end();
         return Ok(Statement::Range(RangeStatement { variable, first, last, body_span, body }));
     }
-    Ok(Statement::Scan(Box::new(Scan::new(constants, header, box_sides, goal, body))))
+    Ok(Statement::Scan(Box::new(Scan::new(input.state.dialect, constants, header, box_sides, goal, body))))
 }
 
 /// Fails if a constant bound is too large, or if a constant range is empty.

@@ -32,6 +32,8 @@ use crate::{
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scan {
+    /// The dialect in which its text was parsed.
+    pub dialect: Dialect,
     /// The values of the `let`s in front of the statement. They take the first slots, and the variables follow.
     pub constants: Vec<Expression>,
     pub header: Header,
@@ -116,7 +118,7 @@ pub struct ComparedValue {
 }
 
 impl Scan {
-    /// Returns the scan `for variable in values: body`.
+    /// Returns the scan `for variable in values: body`, in the basic dialect.
     #[must_use]
     pub fn of_range(variable: &str, values: RangeInclusive<i128>, body: Expression) -> Self {
         let variable = RangeVariable {
@@ -129,10 +131,11 @@ impl Scan {
             guard: None,
         };
         let header = Header { variables: vec![variable], filter: None, recurrence: None };
-        Self::new(Vec::new(), header, vec![values], Goal::Holds, body)
+        Self::new(Dialect::Basic, Vec::new(), header, vec![values], Goal::Holds, body)
     }
 
     pub(crate) fn new(
+        dialect: Dialect,
         constants: Vec<Expression>,
         header: Header,
         box_sides: Vec<RangeInclusive<i128>>,
@@ -140,6 +143,7 @@ impl Scan {
         body: Expression,
     ) -> Self {
         Self {
+            dialect,
             constants,
             header,
             box_sides,
@@ -180,7 +184,11 @@ impl Scan {
         if let Some(Search::First | Search::Exists) = search {
             body.formulas.push(LogicFormula::Not(u32::try_from(body.formulas.len()).ok()?.checked_sub(1)?));
         }
-        Some(Self { search, has_fractions, ..Self::new(constants, header.clone(), Vec::new(), goal, body) })
+        Some(Self {
+            search,
+            has_fractions,
+            ..Self::new(dialect, constants, header.clone(), Vec::new(), goal, body)
+        })
     }
 
     /// Returns the scan that finds the points that pass the filter. The filter must read no running sum.
@@ -190,7 +198,14 @@ impl Scan {
         let scope = self.constants.len() + self.header.variables.len();
         let filter = self.without_running_sums(filter, scope)?;
         let header = Header { variables: self.header.variables.clone(), filter: None, recurrence: None };
-        Some(Self::new(self.constants.clone(), header, self.box_sides.clone(), Goal::Find, filter))
+        Some(Self::new(
+            self.dialect,
+            self.constants.clone(),
+            header,
+            self.box_sides.clone(),
+            Goal::Find,
+            filter,
+        ))
     }
 
     /// Returns the word with which the statement or its reducer begins.

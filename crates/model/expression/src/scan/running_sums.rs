@@ -415,7 +415,10 @@ impl<'s> Rewriter<'s> {
             && SlotSets::in_dialect(&constants, Dialect::Searches).of_body(&header, &body)
                 == NumberSet::Reals;
         let goal = if is_sum { Goal::Sum } else { Goal::Count };
-        Some(Scan { has_fractions, ..Scan::new(constants, header, Vec::new(), goal, body) })
+        Some(Scan {
+            has_fractions,
+            ..Scan::new(self.scan.dialect, constants, header, Vec::new(), goal, body)
+        })
     }
 }
 

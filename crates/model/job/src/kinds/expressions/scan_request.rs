@@ -91,7 +91,7 @@ impl ScanRequest {
     /// Returns the scan of the statement `text` that this requests, or `None` if the statement has no such scan.
     #[must_use]
     pub fn scan(&self, text: &str, answers: Version) -> Option<Scan> {
-        let source = ScanSource::parse(text).ok()?;
+        let source = ScanSource::parse_in(text, answers.dialect()).ok()?;
         let is_sound = self.captured.iter().flatten().all(ScanValue::is_well_formed);
         let fitted = |scan: Scan| {
             let sides = self.sides.iter().map(|(first, last)| *first..=*last).collect();
