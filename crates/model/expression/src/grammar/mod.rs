@@ -47,7 +47,7 @@ pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
 /// The parser state, which accumulates the expression.
 #[derive(Debug)]
 pub(super) struct ExpressionBuilder<'t> {
-    dialect: Dialect,
+    pub(crate) dialect: Dialect,
     pub(super) scope: NameScope<'t>,
     depth: usize,
     /// The greatest depth so far in the function that is being defined.
