@@ -16,7 +16,7 @@ use crate::{
     grammar::token::{expected, rest, starts_with_keyword},
     limits::{EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX},
     running::{run_in, run_without_hints},
-    statement::statement,
+    statement::written_statement,
 };
 
 const SEPARATOR: &str = ": ";
@@ -144,7 +144,7 @@ impl Definitions {
             return Ok(used);
         }
         let earlier = EarlierDefinitions { all: self, count };
-        let (_, state) = run_without_hints(line, self.dialect, NameScope::within(&earlier), statement);
+        let (_, state) = run_without_hints(line, self.dialect, NameScope::within(&earlier), written_statement);
         let mut pending = state.scope.used_outer;
         let mut bytes = line.len();
         while let Some(index) = pending.pop() {

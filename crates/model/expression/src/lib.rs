@@ -51,7 +51,9 @@ mod grammar;
 mod headers;
 pub mod hints;
 mod history;
+mod inlining;
 mod integers;
+mod invariants;
 pub mod limits;
 mod parts;
 mod running;
@@ -74,7 +76,7 @@ pub use self::{
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
     scan::{
         ComparedValue, Gate, Goal, KernelObstacle, Passes, RunningSum, RunningSums, SMALL_VALUE_MAX, Scan,
-        Search, Sieving,
+        Search, Sieving, Table, TableKind, TableRead,
     },
     scan_source::{Captured, ReducerSite, ScanSource},
     statement::{RangeStatement, Statement},

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use crate::{Expression, Form, Header, LogicFormula, PostfixStep};
+use crate::{Expression, Form, Header, LogicFormula, PostfixStep, Values};
 
 /// Appends all expressions within these, breadth first. The body of a function comes once, however often it is called.
 pub(crate) fn with_inner(found: Vec<&Expression>) -> Vec<&Expression> {
@@ -51,6 +51,25 @@ impl Header {
             self.recurrence.iter().flat_map(|recurrence| recurrence.starts.iter().chain(&recurrence.nexts));
         ranges.chain(&self.filter).chain(recurrence)
     }
+
+    /// Like [`Header::parts`], in the same order.
+    pub(crate) fn parts_mut(&mut self) -> Vec<&mut Expression> {
+        let mut parts = Vec::new();
+        for variable in &mut self.variables {
+            parts.extend(&mut variable.guard);
+            match &mut variable.values {
+                Values::Range { first, end, .. } => parts.extend([first, end]),
+                Values::Open { first: part } | Values::Divisors(part) | Values::PrimeFactors(part) => parts.push(part),
+                Values::Digits { number, base } => parts.extend([number, base]),
+                Values::List(items) => parts.extend(items),
+            }
+        }
+        parts.extend(&mut self.filter);
+        if let Some(recurrence) = &mut self.recurrence {
+            parts.extend(recurrence.starts.iter_mut().chain(&mut recurrence.nexts));
+        }
+        parts
+    }
 }
 
 impl Form {
@@ -68,6 +87,20 @@ impl Form {
             Self::Hypergeometric { upper, lower, argument } => {
                 upper.iter().chain(lower).chain([argument]).collect()
             }
+        }
+    }
+
+    /// Like [`Form::parts`], without the body of a function or of a limit.
+    pub(crate) fn own_parts_mut(&mut self) -> Vec<&mut Expression> {
+        match self {
+            Self::Let { value, body } => vec![value, body],
+            Self::Apply { arguments, .. } => arguments.iter_mut().collect(),
+            Self::If { condition, then, otherwise } => vec![condition, then, otherwise],
+            Self::Reduce { header, body, .. } => header.parts_mut().into_iter().chain([body]).collect(),
+            Self::Iterate { start, condition, next, .. } => vec![start, condition, next],
+            Self::Remainder { dividend, divisor } => vec![dividend, divisor],
+            Self::Limit(limit) => limit.first.iter_mut().chain(&mut limit.end).collect(),
+            Self::Hypergeometric { upper, lower, argument } => upper.iter_mut().chain(lower).chain([argument]).collect(),
         }
     }
 

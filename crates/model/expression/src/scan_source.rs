@@ -17,7 +17,7 @@ use crate::{
         scopes::{SlotUses, form_parts},
         sharing::has_reducer,
     },
-    statement::{StatementParts, statement},
+    statement::{StatementParts, statement, written_statement},
 };
 
 /// What a scan knows of a variable that its header sees.
@@ -74,12 +74,23 @@ impl ScanSource {
     /// # Errors
     /// Returns the first error in `text`.
     pub fn parse_in(text: &str, dialect: Dialect) -> Result<Self, ParseError> {
-        let parts: StatementParts = run_in(text, dialect, NameScope::default(), statement)?;
+        run_in(text, dialect, NameScope::default(), statement).map(|parts| Self::of(parts, dialect))
+    }
+
+    /// Like [`ScanSource::parse_in`], but inlines no definition. The reducers have the same numbers.
+    ///
+    /// # Errors
+    /// Returns the first error in `text`.
+    pub fn parse_as_written(text: &str, dialect: Dialect) -> Result<Self, ParseError> {
+        run_in(text, dialect, NameScope::default(), written_statement).map(|parts| Self::of(parts, dialect))
+    }
+
+    fn of(parts: StatementParts, dialect: Dialect) -> Self {
         let constants = match &parts.rest {
             Statement::Scan(scan) => scan.constants.clone(),
             _ => parts.constants.clone(),
         };
-        Ok(Self { dialect, constants, statement: parts.joined() })
+        Self { dialect, constants, statement: parts.joined() }
     }
 
     #[must_use]

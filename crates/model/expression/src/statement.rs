@@ -11,8 +11,9 @@ use crate::{
     grammar::complete_expression,
     grammar::header::{LocatedHeader, header},
     grammar::token::{Parsed, ParserInput, at_keyword, fail, rest, take_token},
+    inlining::Inliner,
     parts::with_inner,
-    scan::{Goal, Scan, box_sides},
+    scan::{Goal, Scan, box_sides, scopes::body_scope},
 };
 
 /// A parsed input.
@@ -62,6 +63,24 @@ pub(crate) struct StatementParts {
 }
 
 impl StatementParts {
+    fn inline_definitions(&mut self) {
+        let (constants, header, body) = match &mut self.rest {
+            Statement::Plain(expression) => (&mut self.constants, None, expression),
+            Statement::Scan(scan) => (&mut scan.constants, Some(&mut scan.header), &mut scan.body),
+            Statement::Range(_) => return,
+        };
+        let mut inliner = Inliner::default();
+        for (scope, constant) in constants.iter_mut().enumerate() {
+            inliner.expression(constant, scope);
+        }
+        let mut scope = constants.len();
+        if let Some(header) = header {
+            inliner.header(header, scope);
+            scope = body_scope(header, scope);
+        }
+        inliner.expression(body, scope);
+    }
+
     pub(crate) fn joined(self) -> Statement {
         let Statement::Plain(innermost) = self.rest else { return self.rest };
         let wrap = |body: Expression, value: Expression| {
@@ -74,6 +93,15 @@ impl StatementParts {
 }
 
 pub(crate) fn statement(input: &mut ParserInput<'_>) -> Parsed<StatementParts> {
+    let mut parts = written_statement(input)?;
+    if input.state.dialect.has_general_rewrites() {
+        parts.inline_definitions();
+    }
+    Ok(parts)
+}
+
+/// Like [`statement`], but leaves all calls as they are.
+pub(crate) fn written_statement(input: &mut ParserInput<'_>) -> Parsed<StatementParts> {
     let mut constants = Vec::new();
     while at_keyword(input, "let") {
         constants.extend(binding(input)?);

@@ -11,6 +11,7 @@ mod running_sums;
 pub(crate) mod scopes;
 pub(crate) mod sharing;
 mod sieving;
+mod tables;
 
 use std::ops::{Range, RangeInclusive};
 
@@ -22,6 +23,7 @@ pub use self::{
     running_sums::{RunningSum, RunningSums},
     sharing::SMALL_VALUE_MAX,
     sieving::Sieving,
+    tables::{Table, TableKind, TableRead},
 };
 use crate::{
     Comparison, Dialect, Expression, Header, LogicFormula, Number, PostfixStep, RangeVariable, Reducer,

@@ -8,7 +8,7 @@ use std::{
 use crate::{Expression, Form, Header, PostfixStep, Slot};
 
 /// Returns the expressions directly within a header that sees `scope` variables, each with the number that it sees.
-pub(super) fn header_parts(header: &Header, scope: usize) -> Vec<(&Expression, usize)> {
+pub(crate) fn header_parts(header: &Header, scope: usize) -> Vec<(&Expression, usize)> {
     let mut parts = Vec::new();
     for (seen, variable) in (scope..).zip(&header.variables) {
         parts.extend(variable.guard.iter().chain(variable.values.parts()).map(|part| (part, seen)));
@@ -22,7 +22,7 @@ pub(super) fn header_parts(header: &Header, scope: usize) -> Vec<(&Expression, u
 }
 
 /// Returns the number of variables that the body behind a header sees.
-pub(super) fn body_scope(header: &Header, scope: usize) -> usize {
+pub(crate) fn body_scope(header: &Header, scope: usize) -> usize {
     scope
         + header.variables.len()
         + header.recurrence.as_ref().map_or(0, |recurrence| recurrence.starts.len())
@@ -68,12 +68,18 @@ impl SlotUses {
     ) -> BTreeSet<usize> {
         let mut used = BTreeSet::new();
         for step in parts.into_iter().flat_map(Expression::steps) {
-            match step {
-                PostfixStep::Variable(Slot(slot)) => used.extend([*slot as usize]),
-                PostfixStep::Form(form) => used.extend(self.of_form(form, scope)),
-                _ => {}
-            }
+            used.extend(self.of_step(step, scope));
         }
+        used
+    }
+
+    /// Like [`SlotUses::of`], for one step.
+    pub(crate) fn of_step(&mut self, step: &PostfixStep, scope: usize) -> BTreeSet<usize> {
+        let mut used = match step {
+            PostfixStep::Variable(Slot(slot)) => BTreeSet::from([*slot as usize]),
+            PostfixStep::Form(form) => self.of_form(form, scope),
+            _ => BTreeSet::new(),
+        };
         used.retain(|slot| *slot < scope);
         used
     }
