@@ -50,7 +50,13 @@ pub fn task_memory_bytes(task: &Task, policy: &Policy, threads: NonZeroUsize) ->
 pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
     // The largest task is the first or the last.
     let tasks = [0, plan.tasks() - 1].into_iter().filter_map(|index| plan.task(index));
-    let largest = tasks.map(|task| task_memory_bytes(&task, policy, threads_available())).max();
+    let threads = threads_available();
+    let bytes = |task: Task| {
+        let cache_bytes =
+            if engine::uses_scan_cache(&task) { engine::ScanCache::bytes_max(threads) } else { 0 };
+        task_memory_bytes(&task, policy, threads).saturating_add(cache_bytes)
+    };
+    let largest = tasks.map(bytes).max();
     largest.filter(|bytes| *bytes > 0).unwrap_or(engine::EXPRESSION_BYTES)
 }
 

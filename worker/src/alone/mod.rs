@@ -46,6 +46,7 @@ use crate::{
     machine::{
         gpus::{Gpus, attach_card, card_percent},
         memory::{self, Reservation},
+        scan_memory::ScanMemory,
     },
     programs::{LocalPrograms, NoSandbox},
     state::{
@@ -218,7 +219,7 @@ pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, Alo
 }
 
 /// Computes one task as `worker compute` does, with the fastest formula and all threads, and returns the
-/// outcome's canonical bytes. `programs` and `pieces` are those of the job.
+/// outcome's canonical bytes. `programs`, `pieces` and `scans` are those of the job.
 ///
 /// # Errors
 /// Returns [`AloneError::Engine`] if the engine fails, and [`AloneError::TooLarge`] if there is too little
@@ -227,10 +228,13 @@ pub fn outcome_of(
     task: &Task,
     programs: Option<&Arc<LocalPrograms>>,
     pieces: &Arc<LocalPieces>,
+    scans: &ScanMemory,
 ) -> Result<Vec<u8>, AloneError> {
     let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
     let _memory = reserve(0, task, formula, config::threads_available())?;
-    let outcome = engine::run_on_cpu(task, formula, &control_with(programs, pieces));
+    let control = control_with(programs, pieces);
+    let _cache_memory = scans.attach_for(task, &control);
+    let outcome = engine::run_on_cpu(task, formula, &control);
     let outcome = outcome.map_err(|error| AloneError::of_engine(0, error))?;
     Ok(outcome.into_bytes())
 }
@@ -291,6 +295,7 @@ fn compute_all(
     let mut gpu_tasks = 0;
     let mut percent_sum = 0_u64;
     let mut measured: Option<MeasuredTasks> = None;
+    let scans = ScanMemory::new(threads);
     while assembler.has_next_task() {
         let index = assembler.next_task();
         let Some(task) = assembler.plan().task(index) else { break };
@@ -304,6 +309,7 @@ fn compute_all(
         }
         let _memory = reserve(index, &task, formula, threads)?;
         let control = control_with(programs.as_ref(), pieces);
+        let _cache_memory = scans.attach_for(&task, &control);
         let _checkpoint_guard = checkpoints.as_ref().map(|store| store.attach(&control, &task.id(), formula));
         preparing += gpus.map_or(Duration::ZERO, |gpus| prepare_card(gpus, &task));
         let task_started = Instant::now();

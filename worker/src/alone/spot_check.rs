@@ -13,7 +13,10 @@ use compute::engine;
 use job::task::Task;
 use wire::formula::Formula;
 
-use crate::{config, machine::memory};
+use crate::{
+    config,
+    machine::{memory, scan_memory::ScanMemory},
+};
 
 pub use arithmetic::control::{Cancelled, Control};
 pub use compute::{
@@ -47,6 +50,7 @@ pub fn check_each<E: Send + Sync>(
     let next = AtomicUsize::new(0);
     let failure = OnceLock::new();
     let control = Control::default();
+    let _cache_memory = ScanMemory::new(threads).attach(&control);
     let run = || {
         while failure.get().is_none() {
             let number = next.fetch_add(1, Ordering::Relaxed);

@@ -88,6 +88,7 @@ impl Executor {
             NotComputed::Failed(format!("no random bytes for the challenge of an audit: {error}"))
         })?;
         self.attach_programs(task, work);
+        let _cache_memory = self.scans.attach_for(task, &work.control);
         let card = work.gpu_need.and_then(|need| {
             let suitable = self.usable_cards().filter(|card| need == GpuNeed::Required || card.is_hardware);
             self.placer.card_for_audit(work.replica, suitable)
@@ -104,6 +105,10 @@ impl Executor {
         let finding = self
             .on_pool(|| audit::audit_with(&sums, task, order.formula, outcome, slices, &seed, &work.control));
         let elapsed = start.elapsed();
+        if !matches!(finding, Ok(AuditFinding::Passed { .. }) | Err(audit::AuditError::Cancelled(_))) {
+            // The fault may lie in this worker's cache.
+            self.scans.clear();
+        }
         let finding = match finding {
             Ok(finding) => finding,
             Err(audit::AuditError::Cancelled(_)) => return Err(NotComputed::Cancelled),

@@ -71,6 +71,7 @@ use crate::{
         gpus::{GpuNeed, Gpus},
         identity::MachineIdentity,
         memory::{self, NoMemory, Reservation},
+        scan_memory::ScanMemory,
     },
     pieces::PieceCache,
     placement::Placer,
@@ -248,6 +249,7 @@ pub struct Executor {
     /// `None` if this worker runs no user programs.
     programs: Option<Arc<programs::ProgramCache>>,
     pieces: Arc<PieceCache>,
+    pub(crate) scans: Arc<ScanMemory>,
     behaviour: DrillBehaviour,
     /// Counts outcomes, for a drill that starts lying after a given number.
     outcomes: Arc<AtomicU64>,
@@ -305,6 +307,7 @@ impl Executor {
                 key,
                 config.shares_files.then_some(&config.connection),
             )),
+            scans: Arc::new(ScanMemory::new(threads)),
             behaviour,
             outcomes,
             completed,
@@ -344,6 +347,7 @@ impl Executor {
     pub(crate) fn drop_caches(&self) -> io::Result<()> {
         evaluator::words::sieve_again();
         arithmetic::product::drop_tables();
+        self.scans.clear();
         self.pieces.distrust();
         let programs = self.programs.as_ref().map_or(Ok(()), |programs| programs.drop_caches());
         programs.and(self.checkpoints.clear()).and(self.gpus.drop_caches())
@@ -626,6 +630,7 @@ impl Executor {
         control.check().map_err(|_| NotComputed::Cancelled)?;
         let _routed = self.bypass_cards(task, work);
         let programs = self.attach_programs(task, work);
+        let _cache_memory = self.scans.attach_for(task, control);
         // The checkpoints are removed when the task finishes. They survive a cancellation, because the task
         // may be leased again.
         let checkpoints =
@@ -740,6 +745,10 @@ impl Executor {
             }
         };
         let (computed, unit) = self.on_pool(|| self.units.with_core(check, compute));
+        if matches!(computed, Err(EngineError::Differs(_) | EngineError::Impossible(_))) {
+            // The fault may lie in the cache.
+            self.scans.clear();
+        }
         let (outcome, witness) = computed.map_err(|error| match error {
             EngineError::Cancelled(_) => NotComputed::Cancelled,
             EngineError::Hardware(fault) => NotComputed::Hardware(fault),

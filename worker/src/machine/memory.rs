@@ -15,7 +15,7 @@ use std::{
     num::NonZeroUsize,
     path::Path,
     sync::{LazyLock, Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use arithmetic::{control::Control, cpu::macos};
@@ -34,7 +34,11 @@ const RETRIES_AFTER_WAITING: u32 = 50;
 const START_BYTES: u64 = 8 * 1024 * 1024;
 /// The address space of one thread's stack.
 const THREAD_BYTES: u64 = 2 * 1024 * 1024 + 64 * 1024;
+/// A cache takes at most one part in this many of the memory that is not reserved.
+const SPARE_SHARE: u64 = 3;
 
+/// When a task last found the memory reserved by others.
+static AWAITED_AT: Mutex<Option<Instant>> = Mutex::new(None);
 static MEMORY: MemoryBudget = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
 /// The address space that was free before the first task, if it is limited.
 static ADDRESS_SPACE: LazyLock<Option<u64>> = LazyLock::new(|| address_space().map(|bound| bound.free));
@@ -117,6 +121,13 @@ impl MemoryBudget {
         state.reserved += needed_bytes;
         Ok(Some(Reservation(needed_bytes)))
     }
+
+    fn reserve_spare(&self, bytes_max: u64, threads: NonZeroUsize, limits: MemoryLimits) -> Reservation {
+        let state = self.lock();
+        let spare_bytes = state.available(threads, limits).saturating_sub(state.reserved) / SPARE_SHARE;
+        drop(state);
+        self.try_reserve(spare_bytes.min(bytes_max), threads, limits).ok().flatten().unwrap_or(Reservation(0))
+    }
 }
 
 impl ReservedMemory {
@@ -130,6 +141,12 @@ impl ReservedMemory {
         // Expressions reserve nothing, so leave space for one on each thread, up to half of the total.
         let headroom = EXPRESSION_BYTES.saturating_mul(threads.get() as u64).min(total / 2);
         total - headroom
+    }
+}
+
+impl Reservation {
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0
     }
 }
 
@@ -155,6 +172,19 @@ pub(crate) fn reserve_now(bytes: u64, threads: NonZeroUsize) -> Result<Option<Re
         return Ok(None);
     }
     MEMORY.try_reserve(bytes, threads, MemoryLimits::now())
+}
+
+/// Reserves up to `bytes_max` for a cache, without waiting. It gets nothing while a task waits for memory.
+pub(crate) fn reserve_spare(bytes_max: u64, threads: NonZeroUsize) -> Reservation {
+    MEMORY.reserve_spare(if is_awaited() { 0 } else { bytes_max }, threads, MemoryLimits::now())
+}
+
+/// Returns whether a task of this process waits for memory.
+pub(crate) fn is_awaited() -> bool {
+    AWAITED_AT
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .is_some_and(|at| at.elapsed() < 5 * RETRY_INTERVAL)
 }
 
 /// Returns the bytes available for tasks when none is running, or `None` if the system does not report it.
@@ -188,6 +218,7 @@ pub(crate) async fn reserve(
             Err(error) if retries == 0 => return Err(NoMemory::TooLarge(error)),
             Err(_) => retries -= 1,
         }
+        *AWAITED_AT.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
@@ -375,6 +406,17 @@ mod tests {
         assert_eq!(left("0::/jobs/one\n"), Some(600));
         assert_eq!(left("0::/\n"), None);
         assert_eq!(left("5:cpu,memory:/old\n4:pids:/old\n0::/jobs\n"), Some(400));
+    }
+
+    #[test]
+    fn a_cache_reserves_only_a_share_of_the_spare_memory() {
+        let memory = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
+        let limits = MemoryLimits { memory: None, address_space: Some(900 * MEGABYTE + EXPRESSION_BYTES) };
+        let spare =
+            || std::mem::ManuallyDrop::new(memory.reserve_spare(270 * MEGABYTE, NonZeroUsize::MIN, limits));
+        assert_eq!(spare().bytes(), 270 * MEGABYTE);
+        assert_eq!(spare().bytes(), 210 * MEGABYTE);
+        assert_eq!(memory.lock().reserved, 480 * MEGABYTE);
     }
 
     #[test]

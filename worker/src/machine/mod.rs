@@ -6,3 +6,4 @@ pub mod gpus;
 pub mod identity;
 pub mod memory;
 pub(crate) mod process_limits;
+pub mod scan_memory;

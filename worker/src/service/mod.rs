@@ -252,57 +252,58 @@ impl Service {
         heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                () = stop.cancelled() => {
-                    self.send(WorkerMessage::Goodbye).await;
-                    self.stop_computing();
-                    return Ok(());
-                }
-                event = link_events.recv() => match event {
-                    Some(LinkEvent::Refused(reason)) => {
-                        self.stop_computing();
-                        return Err(WorkerError::Refused(reason));
-                    }
-                    Some(event) => {
-                        let came_up = matches!(event, LinkEvent::Up { .. });
-                        self.handle_link(event).await;
-                        if let (true, Some(session)) = (came_up, &self.session) {
-                            heartbeat = tokio::time::interval(session.heartbeat);
-                            heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
+                            () = stop.cancelled() => {
+                                self.send(WorkerMessage::Goodbye).await;
+                                self.stop_computing();
+                                return Ok(());
+                            }
+                            event = link_events.recv() => match event {
+                                Some(LinkEvent::Refused(reason)) => {
+                                    self.stop_computing();
+                                    return Err(WorkerError::Refused(reason));
+                                }
+                                Some(event) => {
+                                    let came_up = matches!(event, LinkEvent::Up { .. });
+                                    self.handle_link(event).await;
+                                    if let (true, Some(session)) = (came_up, &self.session) {
+                                        heartbeat = tokio::time::interval(session.heartbeat);
+                                        heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
+                                    }
+                                    if came_up {
+                                        self.rejoin_if_gpus_changed();
+                                    }
+                                }
+                                None => return Ok(()),
+                            },
+                            Some(completed) = completions.recv() => {
+                                // Check the GPUs first, so that a ballot is sent only on a connection whose hello listed
+                                // its engine.
+                                self.rejoin_if_gpus_changed();
+                                self.complete(completed).await;
+                                while !self.batcher.is_full() && let Ok(more) = completions.try_recv() {
+                                    self.complete(more).await;
+                                }
+                                if let Some(fault) = self.hardware_fault {
+                                    // Other results may be wrong too, so unsent ballots are discarded.
+                                    self.send(WorkerMessage::Goodbye).await;
+                                    self.stop_computing();
+                                    return Err(fault.into());
+                                }
+                            }
+                            Some((replica, digest)) = corrections.recv() => {
+                                self.send(WorkerMessage::Corrected { replica, digest }).await;
+                            }
+                            Ok(()) = gpu_changes.changed() => self.rejoin_if_gpus_changed(),
+                            () = &mut drain, if self.drain == Drain::No => {
+                                self.drain = Drain::Working;
+                                if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
+                            }
+                            _ = heartbeat.tick() => {
+                                self.executor.units.enforce();
+            self.executor.scans.review(std::time::Instant::now());
+                                if self.is_drained() { stop.cancel() } else { self.send_heartbeat(Vec::new()).await }
+                            }
                         }
-                        if came_up {
-                            self.rejoin_if_gpus_changed();
-                        }
-                    }
-                    None => return Ok(()),
-                },
-                Some(completed) = completions.recv() => {
-                    // Check the GPUs first, so that a ballot is sent only on a connection whose hello listed
-                    // its engine.
-                    self.rejoin_if_gpus_changed();
-                    self.complete(completed).await;
-                    while !self.batcher.is_full() && let Ok(more) = completions.try_recv() {
-                        self.complete(more).await;
-                    }
-                    if let Some(fault) = self.hardware_fault {
-                        // Other results may be wrong too, so unsent ballots are discarded.
-                        self.send(WorkerMessage::Goodbye).await;
-                        self.stop_computing();
-                        return Err(fault.into());
-                    }
-                }
-                Some((replica, digest)) = corrections.recv() => {
-                    self.send(WorkerMessage::Corrected { replica, digest }).await;
-                }
-                Ok(()) = gpu_changes.changed() => self.rejoin_if_gpus_changed(),
-                () = &mut drain, if self.drain == Drain::No => {
-                    self.drain = Drain::Working;
-                    if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
-                }
-                _ = heartbeat.tick() => {
-                    self.executor.units.enforce();
-                    if self.is_drained() { stop.cancel() } else { self.send_heartbeat(Vec::new()).await }
-                }
-            }
             self.executor.screenings.set_leases_in_progress(self.running.len());
             for message in self.batcher.take(&self.key) {
                 self.send(message).await;
@@ -624,6 +625,7 @@ impl Service {
     }
 
     fn correct(&mut self, replica: ReplicaId, accepted: Digest) {
+        self.executor.scans.clear();
         let Some(session) = &self.session else { return };
         if !self.is_embedded_liar {
             warn!(task = %replica.task, %accepted, "outvoted: fetching the accepted outcome");

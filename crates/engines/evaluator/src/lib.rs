@@ -6,6 +6,7 @@
 //! [`words`] has the functions on small integers that all of them share. [`comparison`] compares random points of this
 //! *fast pass* with the crate [`mod@reference`].
 
+mod cache;
 pub mod comparison;
 pub mod expression;
 pub mod lanes;

@@ -9,6 +9,7 @@ use user_files::local_pieces::LocalPieces;
 use wire::digest::Digest;
 use worker::{
     alone::AloneError,
+    machine::scan_memory::ScanMemory,
     programs::{LocalPrograms, Sandboxes},
 };
 
@@ -22,6 +23,7 @@ pub(crate) const WRONG_PARTY: &str = "the workers that agreed are wrong, or this
 pub(crate) struct Recheck {
     programs: Option<Arc<LocalPrograms>>,
     pieces: Arc<LocalPieces>,
+    scans: ScanMemory,
 }
 
 impl Recheck {
@@ -31,20 +33,20 @@ impl Recheck {
     /// If the job has a program, and this machine has no sandbox.
     pub(crate) fn of(plan: &Plan, pieces: Arc<LocalPieces>) -> Result<Self, CommandError> {
         if !plan.runs_programs() {
-            return Ok(Self { programs: None, pieces });
+            return Ok(Self { programs: None, pieces, scans: ScanMemory::default() });
         }
         let sandboxes =
             Sandboxes::next_to_current_exe().map_err(|error| CommandError::Unchecked(error.to_string()))?;
         // Kept machine code may be the very code with which a worker of this machine has voted.
         let sandboxes = sandboxes.without_code_cache();
         let programs = LocalPrograms::in_sandboxes(plan, Arc::<LocalPieces>::clone(&pieces), sandboxes);
-        Ok(Self { programs, pieces })
+        Ok(Self { programs, pieces, scans: ScanMemory::default() })
     }
 
     /// Computes a task and returns the canonical bytes of its outcome. Blocks and uses all CPUs. The caller
     /// must first record or supply the outcomes that the task reads.
     pub(crate) fn compute(&self, index: u64, task: &Task) -> Result<Vec<u8>, CommandError> {
-        worker::alone::outcome_of(task, self.programs.as_ref(), &self.pieces).map_err(|error| {
+        worker::alone::outcome_of(task, self.programs.as_ref(), &self.pieces, &self.scans).map_err(|error| {
             let reason = match error {
                 AloneError::Differs { difference, .. } => return defect(index, &difference),
                 AloneError::Engine { reason, .. } => reason,

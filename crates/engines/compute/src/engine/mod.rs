@@ -19,7 +19,7 @@ pub use crate::kinds::{
     EXPRESSION_BYTES, EngineError, resume_scan, run_reports, run_scan, with_scan_checkpoints,
 };
 pub use arithmetic::cpu::cpu_name;
-pub use evaluator::comparison;
+pub use evaluator::{comparison, scan::ScanCache};
 
 /// Computes a task on the caller's rayon pool.
 ///
@@ -61,6 +61,13 @@ pub fn run_on_cpu_with_witness(
 #[must_use]
 pub fn memory_bytes(task: &Task, formula: Formula, with_witness: bool, threads: NonZeroUsize) -> u64 {
     kinds::of(task).memory_bytes(formula, with_witness, threads)
+}
+
+/// Returns whether the task and its audit gain from a [`ScanCache`]. Tasks share it, and do with one of any size, so its
+/// owner reserves its memory once, beside [`memory_bytes`].
+#[must_use]
+pub fn uses_scan_cache(task: &Task) -> bool {
+    kinds::of(task).uses_scan_cache()
 }
 
 /// An upper bound on the memory that an audit of the task needs, including the fetched outcome and witness.

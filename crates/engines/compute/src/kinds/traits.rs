@@ -74,6 +74,11 @@ pub(crate) trait ComputeKind {
         0
     }
 
+    /// See [`uses_scan_cache`](crate::engine::uses_scan_cache).
+    fn uses_scan_cache(&self) -> bool {
+        false
+    }
+
     /// An upper bound on the memory for an audit, including the fetched data, or 0 if negligible.
     fn audit_memory_bytes(&self, _formula: Formula) -> u64 {
         0

@@ -35,8 +35,8 @@ use arithmetic::control::{Cancelled, Control};
 use expression::Goal;
 
 use crate::{
+    cache::ScanCache,
     routine::{PointRun, Routine},
-    sieve::BasePrimes,
 };
 
 /// A routine that is prepared for the CPU. Threads share it.
@@ -48,7 +48,6 @@ pub struct LaneCode {
     instructions: InstructionSet,
     /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
     idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
-    base_primes: BasePrimes,
 }
 
 impl LaneCode {
@@ -65,7 +64,6 @@ impl LaneCode {
             goal: routine.goal,
             instructions,
             idle_buffers: Mutex::default(),
-            base_primes: BasePrimes::default(),
         }
     }
 
@@ -111,7 +109,8 @@ impl LaneCode {
         let idle_buffers = || self.idle_buffers.lock().unwrap_or_else(PoisonError::into_inner);
         let reused = idle_buffers().pop();
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
-        let sieves = sieving::BlockSieves::new(&self.base_primes, code);
+        let cache = ScanCache::of(control);
+        let sieves = sieving::BlockSieves::new(&cache.sieves, code);
         let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, control);
         let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);

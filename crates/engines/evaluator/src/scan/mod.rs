@@ -30,6 +30,7 @@ pub use self::{
     history::answer_range,
     wrapped::WrappedRows,
 };
+pub use crate::cache::ScanCache;
 use arithmetic::control::{Cancelled, Control};
 
 use self::{
@@ -124,7 +125,8 @@ fn compare_repeated(
     choice: Choice,
     control: &Control,
 ) -> Result<Option<Difference>, Cancelled> {
-    let pass = FastPass::new(task, Some(choice), control);
+    let control = ScanCache::fresh_control(control);
+    let pass = FastPass::new(task, Some(choice), &control);
     let repeated =
         match (place.run, place.point.split_last(), TaskScanner::new(&pass, task.first..=task.last, true)) {
             (Some(run), Some((_, outer)), Ok(TaskScanner::Pointwise { scanner, .. })) => {

@@ -111,7 +111,9 @@ impl<T: DecimalTask> LocalChecks for T {
 
 /// Computes the integer part and the first `decimals` decimals. Returns `None` if they cannot be computed here.
 fn first_decimals(task: &dyn DecimalTask, decimals: u64) -> Option<String> {
-    let bytes = worker::alone::outcome_of(&task.with_decimals(decimals), None, &Arc::default()).ok()?;
+    let scans = worker::machine::scan_memory::ScanMemory::default();
+    let bytes =
+        worker::alone::outcome_of(&task.with_decimals(decimals), None, &Arc::default(), &scans).ok()?;
     Outcome::digits_in(&bytes).map(str::to_owned)
 }
 

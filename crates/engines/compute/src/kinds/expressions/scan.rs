@@ -111,6 +111,10 @@ impl ComputeKind for ScanTask {
         compare_around(self, place, control)
     }
 
+    fn uses_scan_cache(&self) -> bool {
+        true
+    }
+
     fn is_auditable(&self, _formula: Formula) -> bool {
         true
     }
