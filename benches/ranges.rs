@@ -15,6 +15,9 @@ mod certificate {
     pub(crate) mod size;
 }
 
+#[path = "ranges/wordings.rs"]
+mod wordings;
+
 use std::{
     env,
     error::Error,
@@ -188,6 +191,7 @@ fn measure(rounds: usize, values: u32, only: &[String]) -> BenchResult<()> {
     bench.twin_primes()?;
     bench.searches()?;
     bench.lander_and_parkin()?;
+    bench.wordings()?;
     bench.searches_on_lavapipe()?;
     bench.short_rows()?;
     if bench.wants("instructions on navi21") {

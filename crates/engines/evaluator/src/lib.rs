@@ -1,11 +1,12 @@
 //! Answers expressions, and scans statements over many points.
 //!
 //! [`mod@expression`] evaluates exactly or with enclosures, and defines every answer. [`scan`] evaluates a statement at
-//! many points. It compiles the integer part to a [`routine`], which runs in the CPU's vector [`lanes`] or on a card.
-//! The lanes take primes and factors of linear arguments from a `sieve`.
+//! many points. It compiles the statement to a [`routine`], which runs in the CPU's vector [`lanes`] or on a card.
+//! The lanes take primes and factors of linear arguments from a `sieve`, and enclose each real number in a [`ball`].
 //! [`words`] has the functions on small integers that all of them share. [`comparison`] compares random points of this
 //! *fast pass* with the crate [`mod@reference`].
 
+pub mod ball;
 mod cache;
 pub mod comparison;
 pub mod expression;

@@ -2,7 +2,7 @@
 //! depends on these estimates.
 
 use crate::{
-    Dialect, Expression, Form, Function, ParseError, PostfixStep, Statement, Values,
+    Dialect, Expression, Form, ParseError, PostfixStep, Statement, Values,
     folding::{ConstantBounds, FoldFault, fold, fold_constants},
     parse_scan,
     parts::{forms_outside_limits, with_inner},
@@ -23,6 +23,8 @@ const UNKNOWN_VALUES: u64 = 32;
 const LANE_UNITS: u64 = 8;
 const EXACT_UNITS: u64 = 512;
 const REAL_UNITS: u64 = 16_384;
+/// That of a point whose real terms the lanes enclose.
+const BALL_UNITS: u64 = 32;
 /// The assumed cost of a point with an integral, or with an infinite sum or product.
 const LIMIT_UNITS: u64 = 10_000_000;
 /// A filter is assumed to pass one in so many points.
@@ -142,6 +144,13 @@ impl Scan {
         has_limit(&with_inner(self.header.parts().chain([&self.body]).collect()))
     }
 
+    /// Returns whether it has real terms, and needs the digits of hardly any.
+    fn may_run_on_balls(&self) -> bool {
+        let has_integer_sums = self.running.as_ref().is_none_or(crate::RunningSums::has_integer_terms);
+        let has_fitting_goal = !self.has_fractions || self.seeks_real_record();
+        self.has_real_terms() && has_integer_sums && has_fitting_goal && self.is_ascending()
+    }
+
     fn point_units(&self) -> u64 {
         let nexts = self.header.recurrence.iter().flat_map(|recurrence| &recurrence.nexts);
         let outermost: Vec<_> = self.header.filter.iter().chain(nexts).chain([&self.body]).collect();
@@ -150,6 +159,8 @@ impl Scan {
         let turns = if forms_outside_limits(outermost).any(is_loop) { UNKNOWN_VALUES } else { 1 };
         let units = if has_limit(&parts) {
             LIMIT_UNITS
+        } else if self.may_run_on_balls() && !parts.iter().any(|part| part.needs_exact_arithmetic()) {
+            return turns * BALL_UNITS;
         } else if parts.iter().copied().flat_map(Expression::steps).any(is_real) {
             REAL_UNITS
         } else if self.has_fractions || self.header.recurrence.is_some() || !self.is_ascending() {
@@ -163,34 +174,10 @@ impl Scan {
 
 /// Returns whether the step mostly gives a value that is not exact.
 fn is_real(step: &PostfixStep) -> bool {
-    use Function as F;
     match step {
         _ if step.is_of_analysis() => true,
         PostfixStep::Constant(_) => true,
-        PostfixStep::Call(function) => matches!(
-            function,
-            F::Sqrt
-                | F::Root
-                | F::Exp
-                | F::Ln
-                | F::Log10
-                | F::LogBase
-                | F::Sin
-                | F::Cos
-                | F::Tan
-                | F::Asin
-                | F::Acos
-                | F::Atan
-                | F::Sinh
-                | F::Cosh
-                | F::Tanh
-                | F::Zeta
-                | F::Gamma
-                | F::Erf
-                | F::Digamma
-                | F::Li
-                | F::Agm
-        ),
+        PostfixStep::Call(function) => function.is_real(),
         _ => false,
     }
 }

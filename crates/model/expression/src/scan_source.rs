@@ -270,6 +270,10 @@ impl ScanSource {
         let constant = |(slot, captured): (usize, &Captured)| match captured {
             Captured::Leading => self.constants.get(slot).filter(|_| slot < leading).cloned(),
             Captured::Integer(value) => Some(literal(*value)),
+            // A decimal would pass for a fraction.
+            Captured::Other if self.dialect.has_general_rewrites() => {
+                Some(Expression::of_term(vec![PostfixStep::Constant(crate::NamedConstant::Pi)]))
+            }
             Captured::Other => {
                 let number = Number { digits: "1".to_owned(), exponent: -1 };
                 Some(Expression { steps: vec![PostfixStep::Number(Box::new(number))], formulas: Vec::new() })

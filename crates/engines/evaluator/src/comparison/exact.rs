@@ -147,6 +147,7 @@ impl<'s> ComparedEvaluator<'s> {
             contribution,
             checksum: Some(result.checksum),
             covers_filter: untested == Untested::Filter,
+            is_evident: false,
             carried: before,
             nexts: if subject.scan.header.recurrence.is_some() { values_of(carried) } else { Vec::new() },
         };
@@ -170,6 +171,7 @@ impl<'s> ComparedEvaluator<'s> {
             contribution: Contribution::Term(Rational::from((term.numerator, term.denominator)).into()),
             checksum: None,
             covers_filter: false,
+            is_evident: false,
             carried: Vec::new(),
             nexts: Vec::new(),
         };

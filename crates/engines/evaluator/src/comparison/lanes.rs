@@ -13,6 +13,7 @@ use super::{
     task::{Choice, ChunkBudget},
 };
 use crate::{
+    ball::Ball,
     lanes::{LaneCode, LaneRequest, LaneResult, SeenPoint},
     routine::PointRun,
 };
@@ -115,6 +116,10 @@ impl Subject {
         let at = sums_at(0);
         let earlier = (offset > 0 && !inputs.is_empty()).then(|| sums_at(1));
         let contribution = match seen.term {
+            Some(bits) if seen.is_ball => {
+                let ball = Ball::from_limbs(bits.to_i64_wrapping(), (bits >> 64_u32).to_i64_wrapping());
+                Contribution::Term(ball.to_interval().into())
+            }
             Some(term) => Contribution::Term(term.into()),
             None if seen.is_hit => Contribution::Hit,
             None => Contribution::Nothing,
@@ -124,6 +129,7 @@ impl Subject {
             contribution,
             checksum: Some(seen.checksum),
             covers_filter: true,
+            is_evident: true,
             carried: at.sums.clone(),
             nexts: Vec::new(),
         };

@@ -2,8 +2,8 @@
 //!
 //! Nothing is computed twice on the fast side: the pass shows what it has found for a point, and the reference evaluates
 //! that point from the user's text. They must agree on what the point adds to the result. Where all numbers are
-//! integers, they must also agree on the point's checksum, which covers both sides of every comparison. So a wrong
-//! remainder shows even at a point where the statement stays true.
+//! exact or a routine has settled the point, they must also agree on the point's checksum, which covers both sides of
+//! every comparison. So a wrong remainder shows even at a point where the statement stays true.
 //!
 //! | module | compares |
 //! |---|---|
@@ -16,6 +16,7 @@
 //! The `allowance` of time decides how many points are compared. No outcome depends on that.
 
 mod allowance;
+mod checksum;
 mod exact;
 mod forecast;
 mod lanes;

@@ -13,7 +13,7 @@ use super::{
     task::{Choice, Comparison},
     written::{BodyRole, Loop},
 };
-use crate::routine::FoldedChecksum;
+use crate::routine::SideRule;
 
 /// The numbers of the parts in a [`ComparedPlace`].
 const WHOLE_PART: u32 = 0;
@@ -25,6 +25,7 @@ const FIRST_TERMS_PART: u32 = 2;
 pub(crate) struct Subject {
     pub(super) comparison: Arc<Comparison>,
     pub(super) scan: Scan,
+    pub(super) sides: SideRule,
     part: u32,
     /// The scan's own loop, if that is not the one in the text.
     rewritten: Option<Loop>,
@@ -50,6 +51,8 @@ pub(super) struct FastPoint<'p> {
     pub(super) checksum: Option<u128>,
     /// Whether the checksum covers the filter.
     pub(super) covers_filter: bool,
+    /// Whether a routine has settled the point, so that no enclosure has left anything open.
+    pub(super) is_evident: bool,
     /// The running sums at the point, or the variables of a `with` before it.
     pub(super) carried: Vec<reference::Result<Value>>,
     /// The variables of a `with` after the point.
@@ -62,7 +65,7 @@ pub(super) struct PlainPoint {
     pub(super) contribution: Contribution,
     pub(super) trace: Trace,
     /// The number of events in the trace that belong to the filter.
-    filter_events: usize,
+    pub(super) filter_events: usize,
     nexts: Vec<Value>,
 }
 
@@ -159,6 +162,7 @@ impl Subject {
         Self {
             comparison: Arc::clone(comparison),
             scan: scan.clone(),
+            sides: SideRule::of(scan),
             part: WHOLE_PART,
             rewritten: scan.running.as_ref().map(|_| Loop::of_scan(scan)),
             fast_constants,
@@ -171,6 +175,7 @@ impl Subject {
         Self {
             comparison: Arc::clone(&self.comparison),
             scan: scan.clone(),
+            sides: SideRule::of(scan),
             part: sums.find(|(_, sum)| sum.terms == *scan).map_or(VARIANT_PART, |(part, _)| part),
             rewritten: Some(Loop::of_scan(scan)),
             fast_constants: self.fast_constants.clone(),
@@ -220,46 +225,15 @@ impl Subject {
         if let Some(contrast) = Contrast::of_values("the next value", &fast.nexts, &plain.nexts) {
             return Some(contrast);
         }
+        if plain.trace.has_enclosure && !fast.is_evident {
+            return None;
+        }
         let checksum = self.checksum(fast.point, &plain, fast.covers_filter)?;
         let fast_checksum = fast.checksum.filter(|fast| *fast != checksum)?;
         Some(Contrast::new(
             format!("other values (checksum {fast_checksum:08x})"),
             format!("{} (checksum {checksum:08x})", listed(&plain.trace)),
         ))
-    }
-
-    /// Returns the [checksum](FoldedChecksum) that the point must have. Returns `None` unless all numbers are integers.
-    pub(super) fn checksum(&self, point: &[i128], plain: &PlainPoint, covers_filter: bool) -> Option<u128> {
-        if plain.trace.is_approximate || self.scan.has_fractions {
-            return None;
-        }
-        let events = &plain.trace.events[if covers_filter { 0 } else { plain.filter_events }..];
-        if let [Traced::Side(Value::Integer(argument)), Traced::Decision(false), ..] = events
-            && *argument <= u64::MAX
-            && covers_filter
-            && self.comparison.uses_gate
-            && self.scan.gate().is_some()
-        {
-            return Some(0);
-        }
-        let word = |value: &Value| {
-            if let Value::Integer(value) = value { Some(value.to_u128_wrapping()) } else { None }
-        };
-        let mut checksum = FoldedChecksum::default();
-        for value in point {
-            checksum.absorb(value.cast_unsigned());
-        }
-        for event in events {
-            checksum.absorb(match event {
-                Traced::Side(side) => word(side)?,
-                Traced::Decision(truth) => (*truth).into(),
-                Traced::Turns(turns) => (*turns).into(),
-            });
-        }
-        if let Contribution::Term(term) = &plain.contribution {
-            checksum.absorb(word(term)?);
-        }
-        Some(checksum.0.into())
     }
 
     /// Stops the scan if there is a contrast.
@@ -286,13 +260,12 @@ impl Subject {
 
 /// Lists the values that a point has compared or tested.
 fn listed(trace: &Trace) -> String {
-    if trace.events.is_empty() {
-        return "no values".to_owned();
-    }
-    let shown = trace.events.iter().map(|event| match event {
-        Traced::Side(side) => side.to_string(),
-        Traced::Decision(truth) => truth.to_string(),
-        Traced::Turns(turns) => format!("a loop of {turns} turns"),
+    let shown = trace.events.iter().filter_map(|event| match event {
+        Traced::Side(side) => Some(side.to_string()),
+        Traced::Decision(truth) => Some(truth.to_string()),
+        Traced::Turns(turns) => Some(format!("a loop of {turns} turns")),
+        Traced::Compared { .. } | Traced::Call(..) => None,
     });
-    format!("the values {}", shown.collect::<Vec<_>>().join(", "))
+    let shown: Vec<_> = shown.collect();
+    if shown.is_empty() { "no values".to_owned() } else { format!("the values {}", shown.join(", ")) }
 }

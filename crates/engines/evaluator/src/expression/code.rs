@@ -59,7 +59,9 @@ pub(super) enum EvalOp {
         upper: usize,
     },
     /// Adds the top value to the evidence, unless a loop is running.
-    Side,
+    Side {
+        is_compared: bool,
+    },
     /// With `is_negated`, includes the `not` in front of the comparison.
     Compare {
         operator: Comparison,
@@ -322,8 +324,8 @@ impl<'e> CodeBuilder<'e> {
             match next {
                 PendingFormula::Begin(index) => match formulas[index as usize] {
                     LogicFormula::Compare { operator, left, right } => {
-                        self.side(expression.term(left), scope);
-                        self.side(expression.term(right), scope);
+                        self.observed(expression.term(left), scope, true);
+                        self.observed(expression.term(right), scope, true);
                         let is_negated = pending.pop_if(|next| matches!(next, PendingFormula::Not)).is_some();
                         self.emit(EvalOp::Compare { operator, is_negated });
                     }
@@ -377,10 +379,15 @@ impl<'e> CodeBuilder<'e> {
         }
     }
 
+    /// Compiles an argument of a predicate.
     fn side(&mut self, steps: &'e [PostfixStep], scope: CodeScope) {
+        self.observed(steps, scope, false);
+    }
+
+    fn observed(&mut self, steps: &'e [PostfixStep], scope: CodeScope, is_compared: bool) {
         self.steps(steps, scope);
         if !scope.is_in_loop {
-            self.emit(EvalOp::Side);
+            self.emit(EvalOp::Side { is_compared });
         }
     }
 

@@ -247,7 +247,7 @@ impl IntervalOp {
         }
     }
 
-    fn units(self, precision_bits: u32) -> u64 {
+    pub(super) fn units(self, precision_bits: u32) -> u64 {
         match self {
             Self::Add | Self::Subtract | Self::Minimum | Self::Maximum => {
                 100 + linear_units(u64::from(precision_bits))
@@ -328,7 +328,7 @@ fn run_steps(
 
 /// Returns the cost of evaluating a function at both ends of an interval. The factors were measured with MPFR
 /// at 10^2 to 10^5 bits.
-fn function_units(function: Function, precision_bits: u32) -> u64 {
+pub(super) fn function_units(function: Function, precision_bits: u32) -> u64 {
     let factor = match function {
         Function::Tan => 18,
         Function::Asin | Function::Acos => 13,
@@ -341,7 +341,7 @@ fn function_units(function: Function, precision_bits: u32) -> u64 {
 }
 
 /// Each bit of the exponent takes up to two products at each end. A longer exponent than a word is refused.
-fn integer_power_units(exponent: &Integer, precision_bits: u32) -> u64 {
+pub(super) fn integer_power_units(exponent: &Integer, precision_bits: u32) -> u64 {
     let products = 6 * integer_bits(exponent).min(u64::BITS.into());
     let inverse_units = if *exponent < 0 { IntervalOp::Divide.units(precision_bits) } else { 0 };
     1_000 + products * product_units(u64::from(precision_bits)) + inverse_units

@@ -2,6 +2,7 @@
 //! path must agree. It does not recurse, except into the body of an integral or an infinite range.
 
 mod scans;
+mod sides;
 
 use expression::{BinaryOperator, Comparison, Function, Limit, Slot};
 use job::expressions::{Coverage, RefusalKind, Uncertainty};
@@ -27,7 +28,7 @@ use super::{
     wording::worded,
     work::{EvalStop, WorkBudget, check_held, malformed, refuse},
 };
-use crate::words::STEP_UNITS;
+use crate::{routine::SideRule, words::STEP_UNITS};
 
 /// The memory that an evaluation holds is measured whenever values of this total size have been computed.
 const UNMEASURED_BITS_MAX: u64 = EVALUATION_HELD_BITS_MAX / 16;
@@ -40,6 +41,9 @@ pub(super) struct Evaluator<'a> {
     arithmetic: Arithmetic<'a>,
     variables: Variables<'a>,
     evidence: Evidence,
+    sides: SideRule,
+    /// Whether the checksum takes real sides in full.
+    is_precise: bool,
     coverage: Coverage,
     values: Vec<StackValue>,
     truths: Vec<Truth>,
@@ -83,6 +87,8 @@ impl<'a> Evaluator<'a> {
             arithmetic,
             variables,
             evidence,
+            sides: SideRule::Digests,
+            is_precise: false,
             coverage: Coverage::default(),
             values: Vec::new(),
             truths: Vec::new(),
@@ -246,11 +252,16 @@ impl<'a> Evaluator<'a> {
                 self.push(value)?;
             }
             EvalOp::Binary(operator) => self.binary(*operator)?,
-            EvalOp::Call(function) => self.call(*function)?,
+            EvalOp::Call(function) => {
+                self.call(*function)?;
+                if self.observes_reals() {
+                    self.absorb_call(*function);
+                }
+            }
             EvalOp::Dividend(code) => self.dividend(code)?,
             EvalOp::Limit(limit, variables) => self.limit(limit, *variables)?,
             EvalOp::Hypergeometric { operands, upper } => self.hypergeometric(*operands, *upper)?,
-            EvalOp::Side => self.side()?,
+            EvalOp::Side { is_compared } => self.side(*is_compared)?,
             EvalOp::Compare { operator, is_negated } => self.compare(*operator, *is_negated)?,
             EvalOp::IsPrime => self.test_prime()?,
             EvalOp::IsSquare => self.test_square()?,
@@ -498,20 +509,18 @@ impl<'a> Evaluator<'a> {
         Ok(())
     }
 
-    fn side(&mut self) -> Result<(), EvalStop> {
-        self.arithmetic.end_side();
-        if !self.loops.is_empty() {
-            return Ok(());
-        }
-        let value = self.values.last().ok_or_else(malformed)?;
-        self.evidence.side(&mut self.arithmetic, value)
-    }
-
     #[inline]
     fn compare(&mut self, operator: Comparison, is_negated: bool) -> Result<(), EvalStop> {
         self.arithmetic.charge_logic()?;
         if is_negated {
             self.arithmetic.charge_logic()?;
+        }
+        if self.observes_reals()
+            && let Some(order) = self.absorb_compared()?
+        {
+            self.truths.push((operator.accepts(order) != is_negated).into());
+            self.values.truncate(self.values.len() - 2);
+            return Ok(());
         }
         // Only the answer to a plain expression says after how many digits two sides differ.
         let counts_digits = self.loops.is_empty() && self.evidence.is_digest();

@@ -38,7 +38,7 @@
 //! - For `P` and `T` it is 1, for `C` and `F` 0, and for `Q` 2.
 //!
 //! From version 7 on, the checksum of a point is 0 if the argument of the scan's [gate](expression::Gate) is an integer
-//! below 2^64 that is not prime.
+//! below 2^64 that is not prime. From version 9 on, a [`SideRule`](crate::routine::SideRule) replaces most of those digests.
 
 mod history;
 
@@ -162,7 +162,7 @@ impl Evidence {
         }
     }
 
-    fn word(&mut self, word: u128) {
+    pub(super) fn word(&mut self, word: u128) {
         match self {
             Self::Folded(checksum) | Self::BeforeGate { checksum, .. } => checksum.absorb(word),
             Self::Mixed(evidence) => evidence.word(word),

@@ -135,7 +135,7 @@ impl FixedValue {
         }
     }
 
-    fn interval(&self, precision_bits: u32) -> Interval {
+    pub(super) fn interval(&self, precision_bits: u32) -> Interval {
         match self {
             Self::Word(word) => Interval::of_rational(precision_bits, &(*word).into()),
             Self::Exact(value) => Interval::of_rational(precision_bits, value),

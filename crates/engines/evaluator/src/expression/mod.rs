@@ -73,6 +73,7 @@ mod accumulator;
 mod advice;
 mod batched_range;
 mod bernoulli;
+pub(crate) mod closed;
 mod code;
 mod digits;
 mod distinct;
@@ -116,6 +117,7 @@ mod variables;
 mod wide;
 mod wording;
 mod work;
+pub(crate) mod work_bounds;
 pub(crate) mod work_forecast;
 
 use arithmetic::control::{Cancelled, Control};

@@ -20,6 +20,7 @@ pub(crate) use self::{
     values::VariableValues,
 };
 use super::{
+    closed::ClosedValue,
     code::{CodeAddress, CodeBuilder, EvalCode},
     enclosed::PrecisionLimits,
     evaluator::Evaluator,
@@ -34,6 +35,7 @@ use super::{
     variables::Variables,
     work::{EvalStop, WorkBudget, malformed, refuse},
 };
+use crate::routine::SideRule;
 
 /// The value of a running sum, or of a variable of a `with`. Only a running sum can be refused.
 pub(crate) type Carried = Result<FixedValue, Refusal>;
@@ -69,6 +71,7 @@ pub(crate) struct PointEvaluator<'s> {
     events: HeaderCoverage,
     initial_coverage: Coverage,
     has_gate: bool,
+    sides: SideRule,
 }
 
 /// Which conditions of the header are still to be evaluated at a point.
@@ -158,6 +161,7 @@ impl<'s> PointEvaluator<'s> {
             events: HeaderCoverage::of(&scan.header, &headers),
             initial_coverage: Coverage::default(),
             has_gate: scan.gate().is_some(),
+            sides: SideRule::of(scan),
         };
         (evaluator, constants)
     }
@@ -194,6 +198,14 @@ impl<'s> PointEvaluator<'s> {
     /// Returns the value of each constant that is an exact integer.
     pub(crate) fn integer_constants(&self) -> Vec<Option<Integer>> {
         self.constants.iter().map(|constant| constant.integer().map(Cow::into_owned)).collect()
+    }
+
+    pub(crate) fn closed_constants(&self) -> Vec<ClosedValue> {
+        self.constants.iter().cloned().map(ClosedValue).collect()
+    }
+
+    pub(crate) fn answer_rules(&self) -> AnswerRules {
+        self.rules.answers
     }
 
     /// Returns the variables of a `with` before the first point, and the coverage of their expressions.
@@ -287,6 +299,7 @@ impl<'s> PointEvaluator<'s> {
     fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
         let arithmetic = Arithmetic::new(self.rules.answers, WorkBudget::new(units, self.rules.control));
         Evaluator::new(&self.code, arithmetic, Variables::new(&self.constants, point), evidence)
+            .with_sides(self.sides, point)
     }
 
     /// Each guard has a budget of its own, and adds nothing to the checksum or the coverage.
@@ -312,7 +325,9 @@ impl<'s> PointEvaluator<'s> {
         let term = evaluator.value(self.body)?;
         if self.scan.has_fractions {
             let term = evaluator.fixed(term)?;
-            if self.scan.goal != Goal::Sum {
+            if self.scan.seeks_real_record() {
+                evaluator.absorb_contender(&term);
+            } else if self.scan.goal != Goal::Sum {
                 evaluator.absorb(&StackValue::Word(term.checksum_word().cast_signed()))?;
             }
             return Ok(PointValue::Number(term));

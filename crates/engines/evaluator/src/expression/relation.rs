@@ -30,6 +30,8 @@ use super::{
 const COUNT_BITS: u32 = 192;
 /// Ordering two values that agree may use one in this many parts of the remaining work budget.
 const SEPARATION_SHARES: u64 = 4;
+/// Covers the allocations for two enclosures.
+pub(super) const ENCLOSURES_UNITS: u64 = 400;
 
 /// The result of comparing two values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -183,8 +185,6 @@ pub(super) fn evident_order(
     left: &TermValue,
     right: &TermValue,
 ) -> Result<Option<Ordering>, EvalStop> {
-    /// Covers the allocations for two enclosures.
-    const ENCLOSURES_UNITS: u64 = 400;
     if let (TermValue::Exact(left), TermValue::Exact(right)) = (left, right) {
         return exact_order(work, left, right).map(Some);
     }

@@ -33,7 +33,7 @@ use super::{
 use crate::words::{self, STEP_UNITS, WIDE_STEP_UNITS};
 
 /// Rounding with extra precision may use one in this many parts of the remaining work budget.
-const ROUNDING_SHARES: u64 = 4;
+pub(super) const ROUNDING_SHARES: u64 = 4;
 const ARITY_MAX: usize = 3;
 
 /// The budget and the settings of one evaluation.
@@ -293,6 +293,13 @@ impl<'c> Arithmetic<'c> {
         if complex::is_analytic(function) || arguments.iter().any(TermValue::is_complex) {
             return self.complex_call(function, arguments);
         }
+        if let (Function::PrimePi, [TermValue::Exact(x)]) = (function, arguments.as_slice())
+            && !x.is_integer()
+            && self.rules.answers.dialect().has_general_rewrites()
+        {
+            let floor = self.call(Function::Floor, vec![x.clone().into()])?;
+            return self.count_primes(floor);
+        }
         if let (Function::Zeta, [argument]) = (function, arguments.as_slice())
             && let Some(integer) = self.integer_zeta_argument(argument)?
         {
@@ -332,6 +339,15 @@ impl<'c> Arithmetic<'c> {
         Ok(term.into())
     }
 
+    /// Applies `prime_pi` to the floor of its argument, at the cost that a routine expects.
+    fn count_primes(&mut self, floor: StackValue) -> Result<StackValue, EvalStop> {
+        let arguments = vec![floor];
+        match self.call_of_words(Function::PrimePi, &arguments)? {
+            Some(count) => Ok(StackValue::Word(count)),
+            None => self.call(Function::PrimePi, arguments),
+        }
+    }
+
     /// Returns the argument of `zeta` if it is an integer from 2 on, for which there is a faster method.
     fn integer_zeta_argument(&self, argument: &TermValue) -> Result<Option<u32>, EvalStop> {
         history::check_zeta_argument(self.rules.answers, argument.exact())?;
@@ -353,6 +369,9 @@ impl<'c> Arithmetic<'c> {
             }
             Function::PrimePi => {
                 let floor = self.round_to_integer(name, &term, false)?;
+                if self.rules.answers.dialect().has_general_rewrites() {
+                    return self.count_primes(floor.into());
+                }
                 exact_function::call(&mut self.work, function, &[floor.into()])?.ok_or_else(malformed)?.into()
             }
             Function::Sqrt => term.then(EnclosedStep::Function(function, 2)).into(),

@@ -8,6 +8,7 @@ use rug::Integer;
 
 use super::{
     code::{BlockCode, Column, GROUP_LANES, Mask, MaskTest},
+    contenders::Contenders,
     instruction_set::InstructionSet,
     memory::LaneBuffers,
     runner::FrameRunner,
@@ -16,6 +17,7 @@ use super::{
     wide::FourLimbs,
 };
 use crate::{
+    ball::Ball,
     expression::MixedEvidence,
     routine::{ChecksumKind, PointRun, PointTotals},
 };
@@ -32,6 +34,8 @@ pub struct LaneResult {
     pub first_hits: Vec<u32>,
     /// The points that are deferred, and the counterexamples of a `for`, ascending.
     pub set_aside: Vec<u32>,
+    /// If the terms are balls, the totals have no value. It is then the term of one of these settled points.
+    pub contenders: Vec<u32>,
     /// The number of points that have entered the lanes. A sieve has rejected the others.
     pub evaluated: u32,
     /// Some of the settled points: see [`LaneRequest::watched`].
@@ -45,6 +49,8 @@ pub struct SeenPoint {
     pub checksum: u128,
     pub is_hit: bool,
     pub term: Option<Integer>,
+    /// Whether that is the bits of a ball.
+    pub is_ball: bool,
 }
 
 /// What a routine gets besides its points, and what it gives besides their totals. A column has a value for each point.
@@ -87,6 +93,7 @@ pub(super) fn run_blocks<'a>(
         result: LaneResult::default(),
         limb_sums: None,
         extremum: None,
+        contenders: Contenders::new(code.goal),
         awaits_accepted: false,
     };
     let mut first_point = 0;
@@ -108,6 +115,7 @@ struct PointBlock<'a, 'r> {
     /// The sum of each column of the terms, without a sign.
     limb_sums: Option<[u128; 5]>,
     extremum: Option<FourLimbs>,
+    contenders: Contenders,
     /// Whether the next hit or term is to be shown.
     awaits_accepted: bool,
 }
@@ -285,6 +293,7 @@ impl<'a> PointBlock<'a, '_> {
             Goal::Holds => {}
             Goal::Find | Goal::Count => self.add_hits(accepted),
             Goal::Sum => self.add_terms(),
+            Goal::Min | Goal::Max if code.yields_balls => self.find_contenders(),
             Goal::Min | Goal::Max => self.find_extremum(),
             Goal::Product | Goal::Last => unreachable!("no routine has this goal"),
         }
@@ -343,6 +352,7 @@ impl<'a> PointBlock<'a, '_> {
                     checksum: memory.column(checksum).get(lane).cast_unsigned().into(),
                     is_hit: is_accepted(lane) && has_hits,
                     term: (is_accepted(lane) && !has_hits).then(|| self.term(lane).to_integer()),
+                    is_ball: self.code.yields_balls,
                 });
             }
         }
@@ -462,6 +472,16 @@ impl<'a> PointBlock<'a, '_> {
         self.limb_sums = Some(sums);
     }
 
+    fn find_contenders(&mut self) {
+        let memory = self.runner.memory;
+        let [middles, radii] = [0, 1].map(|limb| memory.column(self.code.term[limb]));
+        let mut contenders = std::mem::replace(&mut self.contenders, Contenders::new(self.code.goal));
+        memory.for_each_lane(self.code.accepted, None, self.lanes, |lane| {
+            contenders.offer(Ball::from_limbs(middles.get(lane), radii.get(lane)), || self.point(lane));
+        });
+        self.contenders = contenders;
+    }
+
     fn find_extremum(&mut self) {
         let memory = self.runner.memory;
         let term = &self.code.term;
@@ -497,6 +517,7 @@ impl<'a> PointBlock<'a, '_> {
             let negatives = Integer::from(signs / u128::from(u64::MAX));
             limbs.iter().rev().fold(-negatives, |high, limb| (high << 64) + limb)
         });
+        self.result.contenders = self.contenders.into_points();
         self.result.totals.value = sum.or(self.extremum.map(FourLimbs::to_integer));
         self.result
     }

@@ -10,7 +10,7 @@ use expression::{BinaryOperator, Function, Goal};
 use job::expressions::Coverage;
 
 use super::divisor::WordDivisor;
-use crate::routine::{ChecksumKind, RegisterWidth, SievedCall};
+use crate::routine::{BallOperation, ChecksumKind, RegisterWidth, SievedCall};
 
 /// Vector steps process this many lanes at a time.
 pub(super) const GROUP_LANES: usize = 16;
@@ -169,6 +169,7 @@ pub(super) struct LaneFrame {
 pub(super) enum LaneCall {
     Scalar(ScalarStep),
     Sieved(SievedStep),
+    Ball(BallStep),
     /// Absorbs two limbs into the checksum of the kind `Mixed`.
     Mix([Column; 2]),
     Loop(LaneLoop),
@@ -182,6 +183,16 @@ pub(super) struct ScalarStep {
     pub(super) operands: Vec<Vec<Column>>,
     pub(super) target: Vec<Column>,
     pub(super) width: RegisterWidth,
+}
+
+/// An operation on balls. Its target shares no column with an operand.
+#[derive(Debug)]
+pub(super) struct BallStep {
+    pub(super) operation: BallOperation,
+    /// The limbs of all operands. Those that the operation does not have repeat the first.
+    pub(super) operands: [Column; 4],
+    /// A decision takes only the first.
+    pub(super) target: [Column; 2],
 }
 
 /// An operation that reads its results from a sieve where that pays.
@@ -252,6 +263,7 @@ pub(super) struct BlockCode {
     pub(super) rejected: Mask,
     /// The limbs of a numeric body, and one more that extends its sign.
     pub(super) term: Vec<Column>,
+    pub(super) yields_balls: bool,
     /// Each event, with the lanes at which it has happened.
     pub(super) covered: Vec<(Coverage, Mask)>,
     /// Takes the lanes that count.

@@ -3,9 +3,11 @@
 use std::ops::Range;
 
 use super::{
-    code::{Column, LaneStep, Mask},
+    balls,
+    code::{BallStep, Column, LaneStep, Mask},
     kernels::{self, StepCursor},
     memory::LaneMemory,
+    scalar::ScalarLanes,
 };
 
 /// An instruction set that this CPU has. All give the same results.
@@ -18,6 +20,7 @@ pub struct InstructionSet(&'static VectorFunctions);
 struct VectorFunctions {
     name: &'static str,
     run: unsafe fn(LaneMemory<'_>, &[LaneStep], &mut StepCursor) -> Option<(u32, Mask)>,
+    run_balls: unsafe fn(&BallStep, ScalarLanes<'_>),
     compress: unsafe fn(LaneMemory<'_>, Column, usize, Column, Mask, Range<usize>) -> usize,
     fill: unsafe fn(LaneMemory<'_>, Column, Range<usize>, i64, i64),
     sum: unsafe fn(LaneMemory<'_>, Column, Mask, usize) -> u128,
@@ -29,6 +32,10 @@ macro_rules! vector_functions {
         $(#[target_feature(enable = $features)])?
         fn run(memory: LaneMemory<'_>, steps: &[LaneStep], cursor: &mut StepCursor) -> Option<(u32, Mask)> {
             kernels::run::<$vector>(memory, steps, cursor)
+        }
+        $(#[target_feature(enable = $features)])?
+        fn run_balls(step: &BallStep, selected: ScalarLanes<'_>) {
+            balls::run(step, selected);
         }
         $(#[target_feature(enable = $features)])?
         fn compress(
@@ -53,13 +60,13 @@ macro_rules! vector_functions {
         fn count(memory: LaneMemory<'_>, mask: Mask, lanes: usize) -> usize {
             memory.count(mask, lanes)
         }
-        VectorFunctions { name: $name, run, compress, fill, sum, count }
+        VectorFunctions { name: $name, run, run_balls, compress, fill, sum, count }
     }};
 }
 
 static PORTABLE: VectorFunctions = vector_functions!("portable", i64);
 #[cfg(target_arch = "x86_64")]
-static AVX2: VectorFunctions = vector_functions!("AVX2", super::vector::Avx2Words, "avx2,popcnt");
+static AVX2: VectorFunctions = vector_functions!("AVX2", super::vector::Avx2Words, "avx2,fma,popcnt");
 #[cfg(target_arch = "x86_64")]
 static AVX512: VectorFunctions =
     vector_functions!("AVX-512", super::vector::Avx512Words, "avx512f,avx512dq,avx512bw,popcnt");
@@ -98,6 +105,12 @@ impl InstructionSet {
     ) -> Option<(u32, Mask)> {
         // SAFETY: `available` returns only instruction sets of this CPU.
         unsafe { (self.0.run)(memory, steps, cursor) }
+    }
+
+    /// See [`balls::run`].
+    pub(super) fn run_balls(self, step: &BallStep, selected: ScalarLanes<'_>) {
+        // SAFETY: `available` returns only instruction sets of this CPU.
+        unsafe { (self.0.run_balls)(step, selected) }
     }
 
     /// See [`LaneMemory::compress`].

@@ -7,11 +7,15 @@
 //! Both sides of a branch run under masks. Most functions, and operations on several limbs that divide or may overflow, run lane by lane, for the lanes
 //! that need them (`scalar`). A loop has lanes of its own, which it refills as points leave (`runner`).
 //!
+//! A real number takes two columns of doubles (`balls`).
+//!
 //! Primes and factors of linear arguments come from sieves, and only the points that may pass a gate get a lane (`sieving`).
 
+mod balls;
 mod block;
 mod code;
 mod compile;
+mod contenders;
 mod divisor;
 mod instruction_set;
 mod kernels;

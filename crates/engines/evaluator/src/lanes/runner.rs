@@ -79,6 +79,7 @@ impl<'a> FrameRunner<'a> {
                     let mask = self.sieves.answer(step, selected);
                     ScalarLanes { mask, ..selected }.run(&step.scalar, &mut self.packed);
                 }
+                LaneCall::Ball(step) => self.instructions.run_balls(step, selected),
                 LaneCall::Mix(limbs) => self.mix(*limbs, selected),
                 LaneCall::Loop(inner) => self.run_loop(inner, selected)?,
             }

@@ -16,7 +16,7 @@ use rug::{
 
 use super::{
     bounds::{IntegerBounds, RegisterWidth},
-    code::{Instruction, Operand, Operation, Register},
+    code::{BallOperation, Instruction, Operand, Operation, Register},
     inference,
 };
 use crate::words;
@@ -50,6 +50,11 @@ impl Bounded {
         }
     }
 
+    /// Returns the same operand, which is known to lie within `bounds` too.
+    pub(super) fn within(self, bounds: &IntegerBounds) -> Option<Self> {
+        Some(Self { bounds: self.bounds.intersection(bounds)?, ..self })
+    }
+
     /// Returns `None` for a constant that is too large for an instruction.
     pub(super) fn to_operand(&self) -> Option<Operand> {
         let is_too_large =
@@ -71,7 +76,7 @@ pub(super) struct RoutineBuilder {
 }
 
 #[derive(Debug, Default)]
-struct OpenList {
+pub(super) struct OpenList {
     code: Vec<Instruction>,
     results: HashMap<OperationKey, Bounded>,
 }
@@ -89,6 +94,15 @@ impl RoutineBuilder {
     /// Ends the innermost list, and returns it.
     pub(super) fn close(&mut self) -> Vec<Instruction> {
         self.lists.pop().map(|list| list.code).unwrap_or_default()
+    }
+
+    /// Sets the innermost list aside.
+    pub(super) fn suspend(&mut self) -> Option<OpenList> {
+        self.lists.pop()
+    }
+
+    pub(super) fn resume(&mut self, list: OpenList) {
+        self.lists.push(list);
     }
 
     pub(super) fn push(&mut self, instruction: Instruction) {
@@ -223,6 +237,42 @@ impl RoutineBuilder {
             Some(constant) => Some(Bounded::constant(constant.is_zero())),
             None => self.test(Operation::Not, &[boolean]),
         }
+    }
+
+    /// Defers the points at which `boolean` is false. One less than it then fits no unsigned register.
+    pub(super) fn require(&mut self, boolean: &Bounded) -> Option<()> {
+        if let Some(constant) = boolean.as_constant() {
+            return (!constant.is_zero()).then_some(());
+        }
+        let subtraction = Operation::Binary(BinaryOperator::Subtract);
+        let operands = [boolean, &Bounded::constant(1)];
+        self.compute(subtraction, &operands, &IntegerBounds::new(-1, 1), false, RegisterWidth::U32).map(drop)
+    }
+
+    /// Defers the points at which `value` lies outside `bounds`.
+    pub(super) fn restricted(&mut self, value: &Bounded, bounds: &IntegerBounds) -> Option<Bounded> {
+        let ends = [
+            (Comparison::GreaterOrEqual, &value.bounds.min, &bounds.min),
+            (Comparison::LessOrEqual, &value.bounds.max, &bounds.max),
+        ];
+        for (comparison, own, end) in ends {
+            if !comparison.accepts(own.cmp(end)) {
+                let is_inside = self.compare(comparison, value, &Bounded::constant(end))?;
+                self.require(&is_inside)?;
+            }
+        }
+        value.clone().within(bounds)
+    }
+
+    pub(super) fn ball(&mut self, operation: BallOperation, operands: &[&Bounded]) -> Option<Bounded> {
+        let is_guessed = matches!(operation, BallOperation::Floor | BallOperation::Integer);
+        self.compute(
+            Operation::Ball(operation),
+            operands,
+            &operation.bounds(),
+            is_guessed,
+            RegisterWidth::I128,
+        )
     }
 
     /// Appends an operation whose result is boolean.

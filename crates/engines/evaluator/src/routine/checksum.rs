@@ -7,6 +7,8 @@
 //! 3. at the end of each loop that stands in no other, the number of its turns;
 //! 4. the term of a `sum`, `product`, `min` or `max`.
 //!
+//! A [`SideRule`](super::SideRule) says what stands for a side that is no integer.
+//!
 //! A loop is a reducer or an iteration, with its bounds or its start. Its turns are the points that it has begun, filtered
 //! or not, or the evaluations of `next`.
 //!

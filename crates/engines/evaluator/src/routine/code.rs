@@ -4,7 +4,11 @@ use expression::{BinaryOperator, Comparison, Function, Goal};
 use job::expressions::Coverage;
 use rug::Integer;
 
-use super::{bounds::IntegerBounds, checksum::ChecksumKind};
+use super::{
+    bounds::{IntegerBounds, RegisterWidth},
+    checksum::ChecksumKind,
+};
+use crate::ball::INTEGER_BITS;
 
 /// A longer factorial takes so long that a routine gains nothing, and a block of them would delay a cancellation.
 pub const FACTORIAL_ARGUMENT_MAX: u32 = 1 << 16;
@@ -24,6 +28,8 @@ pub struct Routine {
     /// An engine must defer a point before the `turn_units` of all its turns exceed this.
     pub loop_units_max: u64,
     pub gate: Option<RoutineGate>,
+    /// Whether the terms of its `min` or `max` are balls.
+    pub yields_balls: bool,
 }
 
 /// The scan's [gate](expression::Gate). Where its result is false, the code gives the checksum 0, records `coverage`, and
@@ -107,9 +113,66 @@ pub enum Operation {
     FactorialModulo,
     /// Defers at least where [`crate::words::call`] returns `None`. Its operands and its target fit 128 bits.
     Call(Function),
+    Ball(BallOperation),
+}
+
+/// A method of [`Ball`](crate::ball::Ball). A register of 128 bits holds the bits of a ball. A point is deferred where a
+/// ball is not valid, or a decision is not settled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum BallOperation {
+    OfWord,
+    OfWideInteger,
+    Negate,
+    Abs,
+    Add,
+    Subtract,
+    Multiply,
+    Divide,
+    Min,
+    Max,
+    Sqrt,
+    Root,
+    Exp,
+    Ln,
+    Logarithm,
+    Sin,
+    Cos,
+    Atan,
+    Li,
+    Order,
+    Floor,
+    Integer,
+    SizeWord,
+}
+
+impl BallOperation {
+    /// Returns the values of its target.
+    pub(super) fn bounds(self) -> IntegerBounds {
+        match self {
+            Self::Order => IntegerBounds::new(-1, 1),
+            Self::Floor | Self::Integer => IntegerBounds::new(-1_i64 << INTEGER_BITS, 1_i64 << INTEGER_BITS),
+            Self::SizeWord => RegisterWidth::U32.bounds(),
+            _ => RegisterWidth::I128.bounds(),
+        }
+    }
+}
+
+fn has_balls(code: &[Instruction]) -> bool {
+    code.iter().any(|instruction| match instruction {
+        Instruction::Compute { operation, .. } => matches!(operation, Operation::Ball(_)),
+        Instruction::If { then: first, otherwise: second, .. }
+        | Instruction::Loop { test: first, body: second, .. } => has_balls(first) || has_balls(second),
+        _ => false,
+    })
 }
 
 impl Routine {
+    /// Returns whether it computes with balls, so that only the CPU can run it.
+    #[must_use]
+    pub fn has_balls(&self) -> bool {
+        has_balls(&self.code)
+    }
+
     #[must_use]
     pub fn bounds(&self, operand: &Operand) -> IntegerBounds {
         match operand {

@@ -6,10 +6,16 @@
 //! A method returns `None` if a routine cannot express the statement.
 
 mod coverage;
+mod fractions;
 mod gate;
 mod loops;
+mod number;
+mod powers;
+mod reals;
 mod recurrence;
 mod remainder;
+mod sides;
+mod totals;
 mod values;
 
 use expression::{
@@ -19,14 +25,24 @@ use expression::{
 use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
 
+pub(crate) use self::number::Expectation;
+use self::number::{Number, StackEntry};
 use super::{
     bounds::{IntegerBounds, RegisterWidth},
     builder::{Bounded, RoutineBuilder},
     checksum::ChecksumKind,
     code::{Instruction, Operation, Register, Routine},
     polynomial::PendingPolynomial,
+    sides::SideRule,
 };
-use crate::words::{self, STEP_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS};
+use crate::{
+    expression::{
+        AnswerRules,
+        closed::{ClosedArithmetic, ClosedValue},
+        work_bounds::EnclosureCosts,
+    },
+    words::{self, STEP_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS},
+};
 
 /// The most steps that a translation visits, and the most registers of a routine. Each call visits its function anew.
 const STEPS_MAX: usize = 1 << 16;
@@ -41,8 +57,8 @@ const LITERAL_DIGITS_MAX: usize = WIDE_BITS_MAX as usize * 3 / 10;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RoutineSource<'s> {
     pub(crate) scan: &'s Scan,
-    /// The value of each of the scan's constants that is an integer.
-    pub(crate) constants: &'s [Option<Integer>],
+    pub(crate) constants: &'s [ClosedValue],
+    pub(crate) rules: AnswerRules,
     pub(crate) variables: &'s [IntegerBounds],
     /// The number of running sums. They take the slots after the variables.
     pub(crate) inputs: usize,
@@ -56,14 +72,15 @@ pub(crate) struct RoutineSource<'s> {
 }
 
 impl RoutineSource<'_> {
-    /// Returns the routine that guesses 64 bits, and then one that guesses 128 bits if anything is guessed.
-    pub(crate) fn routines(self) -> Vec<Routine> {
+    /// Returns the routine that guesses 64 bits, and then one that guesses 128 bits if anything is guessed. The same follow for
+    /// each further expectation that changes anything.
+    pub(crate) fn routines(self) -> Vec<(Expectation, Routine)> {
         self.routines_of(RoutinePart::Whole)
     }
 
     /// Returns routines that settle only the points that the filter rejects, or else only those that the gate does.
     /// Every other point is a counterexample to them, so it is set aside.
-    pub(crate) fn filter_routines(self) -> Vec<Routine> {
+    pub(crate) fn filter_routines(self) -> Vec<(Expectation, Routine)> {
         let filters = if self.scan.header.filter.is_some() {
             self.routines_of(RoutinePart::Filter)
         } else {
@@ -80,13 +97,17 @@ impl RoutineSource<'_> {
         self.scan.gate().filter(|_| self.uses_gate)
     }
 
-    fn routines_of(self, part: RoutinePart) -> Vec<Routine> {
+    fn routines_of(self, part: RoutinePart) -> Vec<(Expectation, Routine)> {
         let mut routines = Vec::new();
-        for guessed_width in [RegisterWidth::I64, RegisterWidth::I128] {
-            let mut lowering = Lowering::new(self, guessed_width);
-            routines.extend(lowering.routine(self, part));
-            if !lowering.builder.has_guess {
-                break;
+        let mut next = Some(Expectation::Whole);
+        while let Some(expectation) = next {
+            for guessed_width in [RegisterWidth::I64, RegisterWidth::I128] {
+                let mut lowering = Lowering::new(self, guessed_width, expectation);
+                routines.extend(lowering.routine(self, part).map(|routine| (expectation, routine)));
+                next = lowering.next_expectation;
+                if !lowering.builder.has_guess {
+                    break;
+                }
             }
         }
         routines
@@ -107,7 +128,18 @@ struct Lowering<'s> {
     /// Each event of a reducer, with the register that says whether it has happened.
     flags: Vec<(Coverage, Register)>,
     /// The variables in scope. `None` stands for a constant that is no wide integer.
-    slots: Vec<Option<Bounded>>,
+    slots: Vec<Option<Number>>,
+    constants: &'s [ClosedValue],
+    /// The variables of the scan, once the gate is passed.
+    point: Vec<Bounded>,
+    sides: SideRule,
+    expectation: Expectation,
+    /// The least further expectation that would change the routine.
+    next_expectation: Option<Expectation>,
+    /// Whether this is the next value of an iteration, which must be an integer.
+    is_in_iteration: bool,
+    closed_arithmetic: ClosedArithmetic,
+    costs: EnclosureCosts,
     /// The argument of the gate, from the test that it has passed until the `is_prime` that it belongs to.
     passed_gate: Option<Bounded>,
     /// The work so far, in this turn of the innermost loop or else outside all loops.
@@ -118,14 +150,24 @@ struct Lowering<'s> {
 }
 
 impl<'s> Lowering<'s> {
-    fn new(source: RoutineSource<'s>, guessed_width: RegisterWidth) -> Self {
-        let wide =
-            |value: &Option<Integer>| value.clone().filter(|value| value.significant_bits() <= WIDE_BITS_MAX);
+    fn new(source: RoutineSource<'s>, guessed_width: RegisterWidth, expectation: Expectation) -> Self {
+        let wide = |value: &ClosedValue| {
+            let integer = value.exact().filter(rug::Rational::is_integer)?.into_numer_denom().0;
+            (integer.significant_bits() <= WIDE_BITS_MAX).then(|| Bounded::constant(integer).into())
+        };
         Self {
             builder: RoutineBuilder::new(guessed_width),
             headers: source.headers,
             flags: Vec::new(),
-            slots: source.constants.iter().map(|value| wide(value).map(Bounded::constant)).collect(),
+            slots: source.constants.iter().map(wide).collect(),
+            constants: source.constants,
+            point: Vec::new(),
+            sides: SideRule::of(source.scan),
+            expectation,
+            next_expectation: None,
+            is_in_iteration: false,
+            closed_arithmetic: ClosedArithmetic::new(source.rules),
+            costs: EnclosureCosts::new(source.rules),
             passed_gate: None,
             units: 0,
             point_units: source.point_units,
@@ -149,7 +191,7 @@ impl<'s> Lowering<'s> {
                 false,
             ));
         }
-        self.slots.extend(variables.iter().cloned().map(Some));
+        self.slots.extend(variables.iter().map(|variable| Some(variable.clone().into())));
         let wide = RegisterWidth::I128.bounds();
         let inputs: Vec<_> = (0..source.inputs).map(|_| self.builder.new_register(wide.clone())).collect();
         let mut point = |lowering: &mut Self| {
@@ -157,7 +199,7 @@ impl<'s> Lowering<'s> {
                 let guessed_width = lowering.builder.guessed_width;
                 lowering.builder.has_guess = true;
                 let value = Bounded::register(*input, wide.clone(), true);
-                lowering.slots.push(Some(lowering.builder.narrow(&value, guessed_width)?));
+                lowering.slots.push(Some(lowering.builder.narrow(&value, guessed_width)?.into()));
             }
             lowering.point(source.scan, &variables, part)
         };
@@ -174,29 +216,40 @@ impl<'s> Lowering<'s> {
             code: self.builder.close(),
             goal,
             gate,
+            yields_balls: part == RoutinePart::Whole && source.scan.seeks_real_record(),
             checksum: source.checksum,
             loop_units_max: source.point_units.checked_sub(self.units.saturating_mul(cost_ratio))?,
         })
     }
 
     fn point(&mut self, scan: &Scan, variables: &[Bounded], part: RoutinePart) -> Option<()> {
-        let Scan { header, body, .. } = scan;
+        let header = &scan.header;
         for variable in variables {
             self.observe(variable)?;
         }
+        self.point = variables.to_vec();
         self.clear_flags()?;
         self.filtered(header.filter.as_ref().filter(|_| part != RoutinePart::Gate), &mut |lowering| {
             lowering.cover_body(header);
-            let is_whole = part == RoutinePart::Whole;
-            let value = if is_whole { lowering.expression(body)? } else { Bounded::constant(false) };
-            if is_whole && body.is_value() {
-                lowering.observe(&value)?;
-            }
+            let value =
+                if part == RoutinePart::Whole { lowering.body(scan)? } else { Bounded::constant(false) };
             lowering.builder.push(Instruction::Yield(value.to_operand()?));
             Some(())
         })?;
         self.cover_flags();
         Some(())
+    }
+
+    fn body(&mut self, scan: &Scan) -> Option<Bounded> {
+        let value = self.value(&scan.body)?;
+        if scan.seeks_real_record() {
+            return self.contender(value);
+        }
+        let value = self.integer(value)?;
+        if scan.body.is_value() {
+            self.observe(&value)?;
+        }
+        Some(value)
     }
 
     /// Lowers `then` so that it runs only where the filter is true.
@@ -240,44 +293,84 @@ impl<'s> Lowering<'s> {
         Some(())
     }
 
+    /// Lowers a boolean, or a term that must be an integer.
     fn expression(&mut self, expression: &Expression) -> Option<Bounded> {
+        let value = self.value(expression)?;
+        self.integer(value)
+    }
+
+    fn value(&mut self, expression: &Expression) -> Option<Number> {
         match expression.formulas().len().checked_sub(1) {
-            Some(root) => self.formula(expression, u32::try_from(root).ok()?),
-            None => self.term(expression.steps()),
+            Some(root) => self.formula(expression, u32::try_from(root).ok()?).map(Number::Integer),
+            None => self.number(expression.steps()),
         }
     }
 
+    /// Lowers a term that must be an integer.
     fn term(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
-        let mut stack: Vec<PendingPolynomial> = Vec::new();
+        let number = self.number(steps)?;
+        self.integer(number)
+    }
+
+    fn number(&mut self, steps: &[PostfixStep]) -> Option<Number> {
+        let mut stack = Vec::new();
         for step in steps {
-            let mut operand_bits = 0;
-            let result = match step {
-                PostfixStep::Integer(value) => Bounded::constant(*value).into(),
-                PostfixStep::Number(number) => Bounded::constant(integer_literal(number)?).into(),
-                PostfixStep::Variable(slot) => self.slots.get(slot.0 as usize)?.clone()?.into(),
-                PostfixStep::Constant(_) => return None,
-                PostfixStep::Negate => stack.pop()?.negated(),
-                PostfixStep::Binary(operator) => {
-                    let right = stack.pop()?;
-                    let left = stack.pop()?;
-                    operand_bits = left.bounds.bits().max(right.bounds.bits());
-                    // A power of 0, 1 or -1 may have an exponent that `words` does not take.
-                    let is_plain_exponent = RegisterWidth::U32.bounds().contains(&right.bounds);
-                    if *operator == BinaryOperator::Power && !is_plain_exponent {
-                        operand_bits = WIDE_BITS_MAX;
-                    }
-                    left.combine(*operator, right, &mut self.builder)?
-                }
-                PostfixStep::Call(function) => {
-                    let arguments = stack.split_off(stack.len().checked_sub(function.arity())?);
-                    self.call(*function, arguments)?.into()
-                }
-                PostfixStep::Form(form) => self.form(form)?.into(),
-            };
-            self.count_step(result.bounds.bits().max(operand_bits))?;
-            stack.push(result);
+            self.step(step, &mut stack)?;
         }
-        stack.pop()?.value(&mut self.builder)
+        stack.pop()?.into_number(&mut self.builder)
+    }
+
+    /// Replaces the operands of `step` by its result.
+    fn step(&mut self, step: &PostfixStep, stack: &mut Vec<StackEntry>) -> Option<()> {
+        let mut operands = stack.split_off(stack.len().checked_sub(step.operands())?);
+        self.prepare(step, &mut operands)?;
+        let bounds: Option<Vec<_>> = operands.iter().map(StackEntry::bounds).collect();
+        let operand_bits = match (step, bounds.as_deref()) {
+            // A power of 0, 1 or -1 may have an exponent that `words` does not take.
+            (PostfixStep::Binary(BinaryOperator::Power), Some([_, exponent]))
+                if !RegisterWidth::U32.bounds().contains(exponent) =>
+            {
+                WIDE_BITS_MAX
+            }
+            (PostfixStep::Binary(_), Some([left, right])) => left.bits().max(right.bits()),
+            _ => 0,
+        };
+        let mut result = if bounds.is_some_and(|bounds| !self.leaves_integers(step, &bounds)) {
+            self.integer_step(step, operands.into_iter().filter_map(StackEntry::into_polynomial).collect())?
+        } else {
+            let operands = operands.into_iter().map(|operand| operand.into_number(&mut self.builder));
+            let operands = operands.collect::<Option<_>>()?;
+            self.apply(step, operands)?.into()
+        };
+        if let PostfixStep::Call(function) = step {
+            let value = result.into_number(&mut self.builder)?;
+            self.observe_call(*function, &value)?;
+            result = value.into();
+        }
+        self.count_step(result.bounds().map_or(0, IntegerBounds::bits).max(operand_bits))?;
+        stack.push(result);
+        Some(())
+    }
+
+    /// Applies a step that has only integers for operands. Only a variable and a form may give something else.
+    fn integer_step(
+        &mut self,
+        step: &PostfixStep,
+        mut operands: Vec<PendingPolynomial>,
+    ) -> Option<StackEntry> {
+        Some(StackEntry::Integer(match step {
+            PostfixStep::Integer(value) => Bounded::constant(*value).into(),
+            PostfixStep::Number(number) => Bounded::constant(integer_literal(number)?).into(),
+            PostfixStep::Variable(slot) => return self.variable(slot.0 as usize).map(StackEntry::from),
+            PostfixStep::Constant(_) => return None,
+            PostfixStep::Negate => operands.pop()?.negated(),
+            PostfixStep::Binary(operator) => {
+                let right = operands.pop()?;
+                operands.pop()?.combine(*operator, right, &mut self.builder)?
+            }
+            PostfixStep::Call(function) => self.call(*function, operands)?.into(),
+            PostfixStep::Form(form) => return self.form(form).map(StackEntry::from),
+        }))
     }
 
     /// Returns a term in at most 128 bits.
@@ -324,12 +417,7 @@ impl<'s> Lowering<'s> {
     fn atom(&mut self, expression: &Expression, atom: LogicFormula) -> Option<Bounded> {
         match atom {
             LogicFormula::Compare { operator, left, right } => {
-                let left = self.term(expression.term(left))?;
-                self.observe(&left)?;
-                let right = self.term(expression.term(right))?;
-                self.observe(&right)?;
-                self.count_step(left.bounds.bits().max(right.bounds.bits()))?;
-                self.builder.compare(operator, &left, &right)
+                self.comparison(operator, expression.term(left), expression.term(right))
             }
             LogicFormula::IsPrime(term) => self.predicate(Operation::IsPrime, expression.term(term)),
             LogicFormula::IsSquare(term) => self.predicate(Operation::IsSquare, expression.term(term)),
@@ -392,65 +480,56 @@ impl<'s> Lowering<'s> {
         Some(result)
     }
 
-    /// Returns the value of `arm(true)` where `boolean` is true, and that of `arm(false)` elsewhere.
+    /// Like [`Self::choice`], for integers.
     fn branch(
         &mut self,
         boolean: &Bounded,
         arm: &mut dyn FnMut(&mut Self, bool) -> Option<Bounded>,
     ) -> Option<Bounded> {
-        if let Some(constant) = boolean.as_constant() {
-            return arm(self, !constant.is_zero());
-        }
-        let condition = self.builder.condition(boolean)?;
-        let target = self.builder.new_register(IntegerBounds::boolean());
-        let units_before = self.units;
-
-        self.builder.open();
-        let if_true = arm(self, true)?;
-        self.builder.assign(target, &if_true)?;
-        let then = self.builder.close();
-        let units_if_true = std::mem::replace(&mut self.units, units_before);
-
-        self.builder.open();
-        let if_false = arm(self, false)?;
-        self.builder.assign(target, &if_false)?;
-        let otherwise = self.builder.close();
-
-        self.units = self.units.max(units_if_true);
-        self.builder.push(Instruction::If { condition, then, otherwise });
-        let bounds = if_true.bounds.hull(&if_false.bounds);
-        self.builder.set_bounds(target, bounds.clone());
-        Some(Bounded::register(target, bounds, if_true.is_guessed || if_false.is_guessed))
+        let value =
+            self.choice(boolean, &mut |lowering, is_true| arm(lowering, is_true).map(Number::Integer))?;
+        self.integer(value)
     }
 
-    fn form(&mut self, form: &Form) -> Option<Bounded> {
+    fn form(&mut self, form: &Form) -> Option<Number> {
         match form {
             Form::Let { value, body } => {
-                let value = self.expression(value)?;
+                let value = self.value(value)?;
+                let value = self.bound(value)?;
                 self.slots.push(Some(value));
-                let result = self.expression(body);
+                let result = self.value(body);
                 self.slots.pop();
                 result
             }
             Form::Apply { captured, arguments, body } => {
                 let mut slots = self.slots.get(..*captured as usize)?.to_vec();
                 for argument in arguments {
-                    slots.push(Some(self.expression(argument)?));
+                    let value = self.value(argument)?;
+                    slots.push(Some(self.bound(value)?));
                 }
                 let callers = std::mem::replace(&mut self.slots, slots);
-                let result = self.expression(body);
+                let result = self.value(body);
                 self.slots = callers;
                 result
             }
             Form::If { condition, then, otherwise } => {
                 let condition = self.expression(condition)?;
-                self.branch(&condition, &mut |lowering, is_true| {
-                    lowering.expression(if is_true { then } else { otherwise })
+                self.choice(&condition, &mut |lowering, is_true| match lowering.value(if is_true {
+                    then
+                } else {
+                    otherwise
+                })? {
+                    value @ Number::Quotient(..) if lowering.is_in_iteration => {
+                        lowering.integer(value).map(Number::Integer)
+                    }
+                    value => lowering.expected(value),
                 })
             }
             Form::Reduce { reducer, header, body } => self.reduce(*reducer, header, body),
-            Form::Iterate { result, start, condition, next } => self.iterate(*result, start, condition, next),
-            Form::Remainder { dividend, divisor } => self.remainder(dividend, divisor),
+            Form::Iterate { result, start, condition, next } => {
+                self.iterate(*result, start, condition, next).map(Number::Integer)
+            }
+            Form::Remainder { dividend, divisor } => self.remainder(dividend, divisor).map(Number::Integer),
             Form::Limit(_) | Form::Hypergeometric { .. } => None,
         }
     }

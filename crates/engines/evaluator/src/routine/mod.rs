@@ -1,9 +1,11 @@
-//! Defines the *routine*, the one intermediate form of a scan's integer part. The CPU runs it on blocks of points
+//! Defines the *routine*, the one intermediate form of a scan. The CPU runs it on blocks of points
 //! ([`crate::lanes`]), and the GPU runs a shader that is generated from it.
 //!
 //! A routine evaluates the filter and the body at one point. Every instruction has its mathematical meaning: nothing
 //! wraps or rounds. An engine that cannot produce that result *defers* the point, which then contributes nothing, and
 //! exact arithmetic evaluates it. So an engine may defer whatever it likes, and never changes an answer.
+//!
+//! A fraction is a pair of registers. A real number is one register that holds a [ball](crate::ball), which only the CPU has.
 
 mod bounds;
 mod builder;
@@ -14,12 +16,20 @@ mod linear;
 mod lowering;
 mod points;
 mod polynomial;
+mod sides;
 
-pub(crate) use self::lowering::RoutineSource;
 pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
     checksum::{ChecksumKind, FOLD_FACTORS, FoldedChecksum, STATE_FACTOR, STATE_SHIFT, STATE_START},
-    code::{FACTORIAL_ARGUMENT_MAX, Instruction, Operand, Operation, Register, Routine, RoutineGate},
+    code::{
+        BallOperation, FACTORIAL_ARGUMENT_MAX, Instruction, Operand, Operation, Register, Routine,
+        RoutineGate,
+    },
     linear::{LinearArgument, Progression, SievedCall},
     points::{PointRun, PointTotals},
+    sides::{NEARNESS_SCALE, PrecisePoints, SideRule},
+};
+pub(crate) use self::{
+    lowering::{Expectation, RoutineSource},
+    sides::fraction_words,
 };

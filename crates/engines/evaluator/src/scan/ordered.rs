@@ -7,6 +7,8 @@
 //!   exact arithmetic the points that pass it: in order if the scan has such values, and else on all threads. The
 //!   checksum is that of the filter at each point where it is settled, and that of the rest at each point that passes. A
 //!   sum of fractions is evidence for its own terms, so these add nothing to the checksum.
+//! - For a [real record](Scan::seeks_real_record), routines enclose all terms, and exact arithmetic computes only those
+//!   that may be the record. The others cannot change it.
 
 use std::{
     ops::RangeInclusive,
@@ -98,7 +100,8 @@ impl ScanFilters {
         let sums = scan.running.iter().flat_map(|running| &running.sums);
         let has_totals = !scan.has_fractions && scan.goal != Goal::Product;
         let is_uncarried = scan.running.as_ref().is_some_and(|running| !running.is_carried);
-        let own = if has_columns(scan) || (is_uncarried && has_totals) { None } else { scan.filter_alone() };
+        let keeps_filter = has_columns(scan) || (is_uncarried && has_totals) || scan.seeks_real_record();
+        let own = if keeps_filter { None } else { scan.filter_alone() };
         Self {
             dividing_by_sums: scan.dividing_by_sums().filter(|_| has_totals && own.is_none()),
             own,
@@ -493,7 +496,16 @@ impl<'s> OrderedScanner<'s> {
         let mut terms = self.terms.run();
         let mut passing = PassingPoints::default();
         let mut integers = None;
-        if goal == Goal::Sum && untested == Untested::Filter && self.scan.header.filter.is_none() {
+        let mut contenders = Vec::new();
+        if self.scan.seeks_real_record() && untested == Untested::Filter {
+            let settled = whole.tiers(runs).settle(runs, &[], 0, whole.rules.control)?;
+            contenders = settled.contenders;
+            contenders.sort_unstable();
+            passing.points =
+                settled.set_aside.iter().chain(&contenders).map(|index| (*index, untested)).collect();
+            passing.points.sort_unstable_by_key(|(index, _)| *index);
+            passing.totals = settled.totals;
+        } else if goal == Goal::Sum && untested == Untested::Filter && self.scan.header.filter.is_none() {
             // Routines settle the terms that happen to be integers.
             let settled = whole.tiers(runs).settle(runs, &[], 0, whole.rules.control)?;
             passing.points = settled.set_aside.into_iter().map(|index| (index, Untested::Nothing)).collect();
@@ -504,7 +516,12 @@ impl<'s> OrderedScanner<'s> {
         }
         let mut cursor = PointCursor::new(runs);
         for (index, open) in passing.points {
+            let checksum = part.totals.checksum;
             self.add_fraction(cursor.at(index), open, &mut part, &mut terms)?;
+            if contenders.binary_search(&index).is_ok() {
+                // A routine has counted this point.
+                part.totals.checksum = checksum;
+            }
             if part.end.is_some() {
                 let before = self.fractions(&first_points(runs, index), untested)?;
                 return Ok(FractionChunk { part: ScanPart { end: part.end, ..before.part }, ..before });

@@ -51,7 +51,7 @@ const CHUNK_POINTS_MAX: u32 = 1 << 18;
 const CHUNK_RUNS_MAX: usize = 1 << 10;
 /// Chunks grow while a batch takes less than this.
 const BATCH_TIME: Duration = Duration::from_millis(100);
-/// An accelerator gets the wide routine once it defers more than one in this many runs.
+/// An accelerator gets the next routine once it defers more than one in this many runs.
 const DEFERRED_SHARE_MAX: usize = 8;
 /// The CPU first looks for the hits of an accelerator's run in these multiples of the points that should have them.
 const LISTING_MARGINS: [u64; 2] = [3, 32];
@@ -266,7 +266,8 @@ impl<'s> BlockScanner<'s> {
             sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
         let source = RoutineSource {
             scan: self.scan,
-            constants: &self.evaluator.integer_constants(),
+            constants: &self.evaluator.closed_constants(),
+            rules: self.evaluator.answer_rules(),
             variables: &variables,
             inputs: 0,
             checksum: self.checksum,
@@ -440,7 +441,7 @@ impl<'s> BlockScanner<'s> {
         Ok(())
     }
 
-    /// Returns the accelerator's reports. If it defers many runs, it gets the wide routine for them and all later ones.
+    /// Returns the accelerator's reports. If it defers many runs, it gets the next routine for them and all later ones.
     fn accelerate<A: Accelerator>(
         &self,
         runs: &[PointRun],
@@ -452,18 +453,22 @@ impl<'s> BlockScanner<'s> {
         let routines = &tuning.tiers.routines;
         let mut reports = accelerator.run(&routines[tuning.accelerated], runs, &on_cpu)?;
         assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
-        let end = reports.iter().position(|report| *report == PointRunReport::Ends).unwrap_or(runs.len());
-        let deferred: Vec<usize> =
-            (0..end).filter(|index| reports[*index] == PointRunReport::Deferred).collect();
-        let widest = routines.len() - 1;
-        if tuning.accelerated < widest && deferred.len() * DEFERRED_SHARE_MAX > end {
+        let mut tier = tuning.accelerated;
+        while let Some(next) = routines.get(tier + 1).filter(|next| !next.has_balls()) {
+            let end = reports.iter().position(|report| *report == PointRunReport::Ends).unwrap_or(runs.len());
+            let deferred: Vec<usize> =
+                (0..end).filter(|index| reports[*index] == PointRunReport::Deferred).collect();
+            if deferred.len() * DEFERRED_SHARE_MAX <= end {
+                break;
+            }
             let again: Vec<PointRun> = deferred.iter().map(|index| runs[*index].clone()).collect();
-            let wide_reports = accelerator.rerun(&routines[widest], &again, &on_cpu)?;
+            let wide_reports = accelerator.rerun(next, &again, &on_cpu)?;
             for (index, report) in deferred.into_iter().zip(wide_reports) {
                 reports[index] = report;
             }
-            tuning.accelerated = widest;
+            tier += 1;
         }
+        tuning.accelerated = tier;
         Ok(reports)
     }
 

@@ -90,7 +90,8 @@ impl<'s> Stage<'s> {
                 sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
             let source = RoutineSource {
                 scan: self.scan,
-                constants: &self.evaluator.integer_constants(),
+                constants: &self.evaluator.closed_constants(),
+                rules: self.evaluator.answer_rules(),
                 variables: &variables,
                 inputs: self.scan.running.as_ref().map_or(0, |running| running.sums.len()),
                 checksum: ChecksumKind::Folded,
@@ -177,7 +178,8 @@ impl<'s> FilteredStage<'s> {
     pub(super) fn chunk_points_max(&self) -> u32 {
         const GATED: u32 = 1 << 22;
         const UNGATED: u32 = 1 << 16;
-        if self.filter.as_ref().is_some_and(|filter| filter.scan.gate().is_some()) { GATED } else { UNGATED }
+        let sieved = self.filter.as_ref().or(self.whole.scan.seeks_real_record().then_some(&self.whole));
+        if sieved.is_some_and(|stage| stage.scan.gate().is_some()) { GATED } else { UNGATED }
     }
 
     /// `untested` is what the walk has left open for all of `runs`.

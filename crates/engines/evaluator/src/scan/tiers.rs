@@ -13,11 +13,13 @@ use arithmetic::control::{Cancelled, Control};
 use crate::{
     comparison::Subject,
     lanes::{LaneCode, LaneRequest, LaneResult},
-    routine::{PointRun, Routine, RoutineSource},
+    routine::{Expectation, PointRun, Routine, RoutineSource},
 };
 
 /// The narrow routine is dropped once the wide one settles more than one in this many points of a chunk.
 const WIDE_SHARE_MAX: u64 = 4;
+/// The same for a routine that wrongly expects whole quotients. The next one is hardly slower.
+const FRACTION_SHARE_MAX: u64 = 256;
 
 /// The routines for some bounds of the variables, the narrow one first.
 #[derive(Debug, Default)]
@@ -26,6 +28,8 @@ pub(super) struct RoutineTiers {
     pub(super) routines: Vec<Routine>,
     /// Those routines, or else the routines of the filter alone.
     lanes: Vec<LaneCode>,
+    /// So many of them expect whole quotients.
+    whole_tiers: usize,
     /// The index of the routine that the CPU tries first.
     first: AtomicUsize,
     subject: Option<Arc<Subject>>,
@@ -35,8 +39,11 @@ impl RoutineTiers {
     pub(super) fn of(source: RoutineSource<'_>, subject: Option<Arc<Subject>>) -> Self {
         let routines = source.routines();
         let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
-        let lanes = routines.iter().chain(&filters).map(LaneCode::new).collect();
-        Self { routines, lanes, first: AtomicUsize::new(0), subject }
+        let all = || routines.iter().chain(&filters);
+        let lanes = all().map(|(_, routine)| LaneCode::new(routine)).collect();
+        let whole_tiers = all().filter(|(expectation, _)| *expectation == Expectation::Whole).count();
+        let routines = routines.into_iter().map(|(_, routine)| routine).collect();
+        Self { routines, lanes, whole_tiers, first: AtomicUsize::new(0), subject }
     }
 
     /// See [`LaneCode::sieved_points`].
@@ -118,7 +125,8 @@ impl RoutineTiers {
                 watched: &[],
             };
             let wide = self.run_lanes(code, &selected(runs, &open), again, control)?;
-            if (open.len() - wide.set_aside.len()) as u64 * WIDE_SHARE_MAX > u64::from(result.evaluated) {
+            let share_max = if tier == self.whole_tiers { FRACTION_SHARE_MAX } else { WIDE_SHARE_MAX };
+            if (open.len() - wide.set_aside.len()) as u64 * share_max > u64::from(result.evaluated) {
                 self.first.store(tier, Ordering::Relaxed);
             }
             if let (Some(all), Some(terms)) = (&mut request.terms, terms) {
@@ -128,6 +136,7 @@ impl RoutineTiers {
             result.first_hits.extend(wide.first_hits.iter().map(|index| open[*index as usize]));
             result.first_hits.sort_unstable();
             result.first_hits.truncate(request.hits_wanted);
+            result.contenders.extend(wide.contenders.iter().map(|index| open[*index as usize]));
             result.set_aside = wide.set_aside.iter().map(|index| open[*index as usize]).collect();
         }
         Ok(result)

@@ -49,6 +49,7 @@ fn exact(operation: Operation, operands: &[Integer]) -> Option<Integer> {
         Operation::IsSquare => first.is_perfect_square().into(),
         Operation::IsPower => words::is_power(first.to_i128()?, last.to_i128()?)?.into(),
         Operation::FibonacciModulo => words::fibonacci_modulo(first.to_i128()?, last.to_i128()?)?.into(),
+        Operation::Ball(_) => unreachable!("`real_terms` tests these"),
         Operation::FactorialModulo => {
             words::factorial_modulo(first.to_u16()?.into(), last.to_i128()?)?.into()
         }
@@ -212,6 +213,7 @@ impl RoutineSketch {
             checksum: ChecksumKind::Folded,
             inputs: 0,
             gate: None,
+            yields_balls: false,
             loop_units_max: u64::MAX,
         };
         let mut sketch = Self { routine };
@@ -797,7 +799,7 @@ fn a_routine_shows_each_watched_point_and_the_first_hit_from_there_on() {
         let routine = &scan::routines(&task, task.first..=task.last)[0];
         let alone = |index: u32| {
             let totals = expected(routine, &[run_of(i128::from(index) + 1, 1)]).totals;
-            SeenPoint { index, checksum: totals.checksum, is_hit: totals.hits == 1, term: None }
+            SeenPoint { index, checksum: totals.checksum, is_hit: totals.hits == 1, ..SeenPoint::default() }
         };
         let next_hit = |index: &u32| (*index..POINTS).find(|index| (index + 1) % modulus == 0);
         let shown: BTreeSet<u32> = watched.iter().filter_map(next_hit).chain(watched).collect();

@@ -1,6 +1,7 @@
 //! Tests answers, routines and scans against known values and simple references.
 
 mod analysis;
+mod balls;
 mod comparisons;
 mod expression_answers;
 mod expression_bounds;
@@ -13,6 +14,8 @@ mod expression_residues;
 mod expression_searches;
 mod lanes;
 mod random_statements;
+mod real_statements;
+mod real_terms;
 mod real_values;
 mod released_answers;
 mod requests;

@@ -26,7 +26,7 @@ fn blocks(task: &ScanTask) -> Vec<ScannedBlock> {
 }
 
 /// Scans the whole task as one block, and checks that exact arithmetic agrees.
-fn checked_block(task: &ScanTask) -> ScannedBlock {
+pub(crate) fn checked_block(task: &ScanTask) -> ScannedBlock {
     let control = Control::default();
     let block = scan::scan_block(task, task.first..=task.last, 0, &control).unwrap();
     let exact = scan::scan_block_exactly(task, task.first..=task.last, 0, &control).unwrap();
@@ -127,7 +127,11 @@ fn an_endless_iteration_and_an_endless_range_are_refused() {
     }
 }
 
-const SHARED_STATEMENTS: [&str; 6] = [
+const SHARED_STATEMENTS: [&str; 10] = [
+    "find n in 1..=9000: sigma(n)/n == 3 or n/7 + 0.5 == floor(n/5)",
+    "count(n in 1..=3000: n % 60 < sqrt(n) + sin(n))",
+    "max(n in 3..=2000 if n % 3 != 1: sigma(n)/(n*ln(ln(n + 99))))",
+    "min(n in 1..=9000: totient(n)/n)",
     "find n in 1..=30000: n % 4001 == 7",
     "count(n in 1..=30000 if is_prime(n): is_prime(n + 2))",
     "count(a in 1..=300, b in a..=300: gcd(a, b) == 1)",
@@ -206,9 +210,14 @@ fn a_polynomial_under_a_small_modulus_is_computed_in_32_bits() {
 }
 
 #[test]
-fn a_body_with_fractions_or_real_functions_has_no_routine() {
+fn only_version_9_has_routines_for_decimals_and_real_functions() {
     for body in ["n + 1.5 > n", "sin(n) < 2"] {
-        assert_eq!(scan::routines(&whole_task(&format!("for n in 1..=100: {body}")), 0..=99), [], "{body}");
+        let statement = format!("for n in 1..=100: {body}");
+        let task = whole_task(&statement);
+        assert_eq!(scan::routines(&task, 0..=99).len(), 1, "{body}");
+        let earlier =
+            ScanTask { answers: job::answers::Version::Eighth, statement: statement.into(), ..task };
+        assert_eq!(scan::routines(&earlier, 0..=99), [], "{body}");
     }
 }
 

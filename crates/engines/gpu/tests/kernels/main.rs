@@ -19,6 +19,8 @@ mod products;
 #[path = "../../../evaluator/tests/evaluator/random_statements.rs"]
 mod random_statements;
 mod ranges;
+#[path = "../../../evaluator/tests/evaluator/real_statements.rs"]
+mod real_statements;
 mod resets;
 mod residues;
 #[path = "../samples/mod.rs"]

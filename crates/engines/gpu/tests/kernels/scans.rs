@@ -17,6 +17,7 @@ use crate::{
     adapters::engines,
     dispatch_checks::drilled,
     random_statements::{random_task, whole_task},
+    real_statements::random_statement,
 };
 
 pub(crate) fn exact_blocks(task: &ScanTask) -> Vec<ScannedBlock> {
@@ -74,6 +75,24 @@ fn random_statements_match_exact_arithmetic() {
 }
 
 #[test]
+fn fractions_match_exact_arithmetic() {
+    let undefined = [
+        "count(n in 1..=10^6: let unused = 1/(n - 30): n > 0.5)",
+        "count(n in 1..=10^6: min(k in n..30: k) > 0)",
+    ];
+    let random = (0..test_scale::at_least(8)).map(|seed| random_statement(seed, 1 << 20, false));
+    let mut settled = 0;
+    for statement in random.chain(undefined.map(str::to_owned)) {
+        let task = ScanTask { last: 63, ..whole_task(&statement) };
+        let expected = exact_blocks(&task);
+        for engine in engines() {
+            settled += checked_counts(engine, &task, &expected).map_or(0, |counts| counts.0);
+        }
+    }
+    assert!(settled >= 256 * engines().len() as u64, "{settled}");
+}
+
+#[test]
 fn the_gpu_settles_every_point_of_ordinary_statements() {
     let collatz = "if(x % 2 == 0, x / 2, 3*x + 1)";
     for (statement, last) in [
@@ -83,6 +102,10 @@ fn the_gpu_settles_every_point_of_ordinary_statements() {
         ("count(a in 1..=10^6, b in a - a % 9..=a: gcd(a, b) == 1)".to_owned(), 3000),
         ("for n in 1..=10^6 if n % 500 == 7: all(k in 1..=3 if k * n == 3021: k > 2)".to_owned(), 3000),
         ("sum(n in 1..=10^6: moebius(n) * n^7)".to_owned(), 3000),
+        ("find n in 1..=10^6: sigma(n)/n == 3 or sigma(n) > 3.5*n".to_owned(), 3000),
+        ("let c = -7/2: sum(n in 1..=10^6: floor(n/3) + round(c / (2*n - 99)))".to_owned(), 3000),
+        ("count(n in 1..=10^6: n/2 + n/3 > denominator(n/12) * n/7)".to_owned(), 3000),
+        ("find n in 1..=10^6: sum(d in 1..=n if n % d == 0: 1/d) == 2".to_owned(), 500),
         ("min(a in -99..=10^6, b in -40..=40 if a % 7 == 3: a * b - 2^70)".to_owned(), 20_000),
     ] {
         let task = ScanTask { last, ..whole_task(&statement) };

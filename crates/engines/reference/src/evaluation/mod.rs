@@ -6,7 +6,7 @@ mod statement;
 
 use analysis::Interval;
 use expression::{
-    Comparison, Expression, Form, LogicFormula, NamedConstant, PostfixStep, split_last_operand,
+    Comparison, Expression, Form, Function, LogicFormula, NamedConstant, PostfixStep, split_last_operand,
 };
 use rug::Integer;
 
@@ -37,9 +37,11 @@ pub struct Evaluation<'c> {
 #[derive(Debug, Clone, Default)]
 pub struct Trace {
     pub events: Vec<Traced>,
-    /// Whether an enclosure, a probable prime or a skipped point took part, even within a loop. Another evaluator may then
-    /// take another way to the same result.
+    /// Whether a probable prime or a skipped point took part, even within a loop. Another evaluator may then take another way
+    /// to the same result.
     pub is_approximate: bool,
+    /// Whether an enclosure took part, likewise. Another evaluator may then leave a comparison open.
+    pub has_enclosure: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -48,6 +50,10 @@ pub enum Traced {
     Side(Value),
     /// The result of one of these three.
     Decision(bool),
+    /// A comparison has ended. So many events have followed its left side, and the last of them is its right side.
+    Compared { right_events: usize },
+    /// A function has given an integer.
+    Call(Function, Integer),
     /// A loop has ended after so many points, filtered or not, or after so many steps.
     Turns(u64),
 }
@@ -140,11 +146,15 @@ impl<'c> Evaluation<'c> {
             }
             PostfixStep::Call(function) => {
                 let arguments = stack.split_off(stack.len() - function.arity());
-                functions::call(work, *function, &arguments)?
+                let value = functions::call(work, *function, &arguments)?;
+                if let Value::Integer(integer) = &value {
+                    self.record(|| Traced::Call(*function, integer.clone()));
+                }
+                value
             }
             PostfixStep::Form(form) => self.form(form)?,
         };
-        self.trace.is_approximate |= !value.is_exact() || std::mem::take(&mut self.work.has_enclosed);
+        self.trace.has_enclosure |= !value.is_exact() || std::mem::take(&mut self.work.has_enclosed);
         self.work.step(value.bits())?;
         stack.push(value);
         Ok(())
@@ -262,7 +272,10 @@ impl<'c> Evaluation<'c> {
 
     fn compare(&mut self, operator: Comparison, left: &[PostfixStep], right: &[PostfixStep]) -> Result<bool> {
         let left = self.side(left)?;
+        let left_end = self.trace.events.len();
         let right = self.side(right)?;
+        let right_events = self.trace.events.len() - left_end;
+        self.record(|| Traced::Compared { right_events });
         match (left.order(&right), operator) {
             (Ok(order), _) => Ok(operator.accepts(order)),
             (Err(_), Comparison::Equal) if left.differs_from(&right) => Ok(false),

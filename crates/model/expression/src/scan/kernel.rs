@@ -11,8 +11,8 @@ use super::{
     integral::{NumberSet, SlotSets},
 };
 use crate::{
-    BinaryOperator, DividendPart, Expression, Form, Function, Header, LimitKind, LogicFormula, PostfixStep,
-    RangeVariable, Reducer, Values, folding::fold_constants, grammar::analysis::HYPERGEOMETRIC,
+    BinaryOperator, DividendPart, Expression, Form, Function, Header, LimitKind, LogicFormula, Number,
+    PostfixStep, RangeVariable, Reducer, Values, folding::fold_constants, grammar::analysis::HYPERGEOMETRIC,
 };
 
 /// The most steps of the filter and the body together, with their calls written out.
@@ -77,6 +77,7 @@ impl Scan {
     pub fn kernel_obstacle(&self) -> Option<KernelObstacle> {
         let has_range = |values: &Values| matches!(values, Values::Range { .. } | Values::Open { .. });
         let constants = SlotSets::of_constants(&self.constants, &fold_constants(&self.constants));
+        let takes_fractions = self.dialect.has_general_rewrites() && !self.has_real_terms();
         Some(if self.header.recurrence.is_some() {
             KernelObstacle::Recurrence
         } else if self.running.is_some() {
@@ -87,16 +88,16 @@ impl Scan {
             KernelObstacle::Fractions
         } else if !self.header.variables.iter().all(|variable| has_range(&variable.values)) {
             KernelObstacle::ListedValues
-        } else if constants.0.contains(&NumberSet::Reals) {
+        } else if constants.0.contains(&NumberSet::Reals) && !takes_fractions {
             KernelObstacle::RealConstant
         } else {
             return self
-                .weight()
+                .weight(takes_fractions)
                 .map_or_else(Some, |weight| (weight > WEIGHT_MAX).then_some(KernelObstacle::TooLong));
         })
     }
 
-    fn weight(&self) -> Weight {
+    fn weight(&self, takes_fractions: bool) -> Weight {
         let expressions =
             self.body.written_out(&self.header.filter, STEPS_MAX).ok_or(KernelObstacle::TooLong)?;
         let forms = || expressions.iter().flat_map(|expression| expression.forms());
@@ -106,29 +107,33 @@ impl Scan {
         };
         let weight = |expression: &&Expression| {
             if is_dividend(expression) {
-                return expression.dividend_parts().into_iter().map(part_weight).sum();
+                return expression
+                    .dividend_parts()
+                    .into_iter()
+                    .map(|part| part_weight(part, takes_fractions))
+                    .sum();
             }
             let power_tests =
                 expression.formulas().iter().filter(|formula| matches!(formula, LogicFormula::IsPower(_)));
-            Ok(power_tests.count() * FUNCTION_WEIGHT + term_weight(expression.steps())?)
+            Ok(power_tests.count() * FUNCTION_WEIGHT + term_weight(expression.steps(), takes_fractions)?)
         };
         expressions.iter().map(weight).sum()
     }
 }
 
-fn part_weight(part: DividendPart<'_>) -> Weight {
+fn part_weight(part: DividendPart<'_>, takes_fractions: bool) -> Weight {
     Ok(match part {
-        DividendPart::Exact(steps) => PART_WEIGHT + term_weight(steps)?,
+        DividendPart::Exact(steps) => PART_WEIGHT + term_weight(steps, takes_fractions)?,
         DividendPart::Binary(BinaryOperator::Multiply) => FUNCTION_WEIGHT,
         DividendPart::Negate | DividendPart::Binary(_) => PART_WEIGHT,
-        DividendPart::Power(steps) => POWER_WEIGHT + term_weight(steps)?,
-        DividendPart::Fib(steps) => FIB_WEIGHT + term_weight(steps)?,
+        DividendPart::Power(steps) => POWER_WEIGHT + term_weight(steps, takes_fractions)?,
+        DividendPart::Fib(steps) => FIB_WEIGHT + term_weight(steps, takes_fractions)?,
         // Its loop soon has more turns than a kernel may take.
         DividendPart::Factorial(_) => return Err(KernelObstacle::Unsupported(Function::Factorial.name())),
     })
 }
 
-fn term_weight(steps: &[PostfixStep]) -> Weight {
+fn term_weight(steps: &[PostfixStep], takes_fractions: bool) -> Weight {
     let weight = |step: &PostfixStep| match step {
         PostfixStep::Integer(_) | PostfixStep::Variable(_) | PostfixStep::Negate | PostfixStep::Binary(_) => {
             Ok(0)
@@ -142,11 +147,18 @@ fn term_weight(steps: &[PostfixStep]) -> Weight {
             Form::Hypergeometric { .. } => Err(KernelObstacle::Unsupported(HYPERGEOMETRIC)),
             _ => Ok(0),
         },
+        PostfixStep::Number(number) if takes_fractions && is_short_decimal(number) => Ok(0),
         PostfixStep::Number(number) => number.to_integer().map(|_| 0).ok_or(KernelObstacle::RealNumber),
         PostfixStep::Constant(constant) => Err(KernelObstacle::Unsupported(constant.name())),
         PostfixStep::Call(function) => function_weight(*function),
     };
     steps.iter().map(weight).sum()
+}
+
+/// Returns whether its numerator and its denominator are words.
+fn is_short_decimal(number: &Number) -> bool {
+    const DIGITS_MAX: u8 = 18;
+    number.digits.len() <= DIGITS_MAX.into() && (-i64::from(DIGITS_MAX)..0).contains(&number.exponent)
 }
 
 fn reducer_weight(reducer: Reducer, header: &Header) -> Weight {

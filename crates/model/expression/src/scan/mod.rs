@@ -7,6 +7,7 @@
 mod gate;
 mod integral;
 mod kernel;
+mod real_terms;
 mod running_sums;
 pub(crate) mod scopes;
 pub(crate) mod sharing;

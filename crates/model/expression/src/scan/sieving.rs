@@ -3,7 +3,10 @@
 use std::fmt;
 
 use super::{Goal, Scan, gate::Dependence};
-use crate::{Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer, Values};
+use crate::{
+    Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer, Values,
+    split_last_operand,
+};
 
 /// A longer statement, with its calls written out, is not examined.
 const STEPS_MAX: usize = 1 << 16;
@@ -78,41 +81,22 @@ impl Scan {
     }
 }
 
-/// Returns whether only exact arithmetic can evaluate a step.
-fn needs_exact_arithmetic(step: &PostfixStep) -> bool {
-    use Function as F;
-    match step {
-        _ if step.is_of_analysis() => true,
-        PostfixStep::Constant(_) => true,
-        PostfixStep::Number(number) => number.exponent < 0,
-        PostfixStep::Call(function) => matches!(
-            function,
-            F::Root
-                | F::Exp
-                | F::Ln
-                | F::Log10
-                | F::LogBase
-                | F::Sin
-                | F::Cos
-                | F::Tan
-                | F::Asin
-                | F::Acos
-                | F::Atan
-                | F::Sinh
-                | F::Cosh
-                | F::Tanh
-                | F::Zeta
-                | F::Bernoulli
-                | F::Gamma
-                | F::Erf
-                | F::Digamma
-                | F::Li
-                | F::Agm
-        ),
-        PostfixStep::Form(form) => {
-            matches!(&**form, Form::Reduce { reducer, header, .. } if needs_list(*reducer, header))
-        }
-        _ => false,
+impl Expression {
+    /// Returns whether only exact arithmetic can evaluate one of its own steps, in the newest dialect.
+    pub(crate) fn needs_exact_arithmetic(&self) -> bool {
+        let steps = self.steps();
+        let may_vary = |step: &PostfixStep| matches!(step, PostfixStep::Variable(_) | PostfixStep::Form(_));
+        steps.iter().enumerate().any(|(index, step)| match step {
+            PostfixStep::Call(function) => {
+                let has_no_routine =
+                    *function == Function::Bernoulli || (function.is_real() && !function.has_balls());
+                has_no_routine && split_last_operand(&steps[..=index]).1.iter().any(may_vary)
+            }
+            PostfixStep::Form(form) if let Form::Reduce { reducer, header, .. } = &**form => {
+                needs_list(*reducer, header)
+            }
+            _ => step.is_of_analysis(),
+        })
     }
 }
 
@@ -147,14 +131,16 @@ impl SieveSearch {
         if scan.gate().is_some() {
             self.note("is_prime", self.slots[self.slots.len() - 1]);
         }
-        let has_exact_body =
-            scan.header.recurrence.is_some() || matches!(scan.goal, Goal::Product | Goal::Last);
+        let has_real_total = scan.has_fractions && !scan.seeks_real_record() && scan.has_real_terms();
+        let has_exact_body = has_real_total
+            || scan.header.recurrence.is_some()
+            || matches!(scan.goal, Goal::Product | Goal::Last);
         let parts =
             scan.header.filter.iter().map(|filter| (filter, false)).chain([(&scan.body, has_exact_body)]);
         for (part, is_exact) in parts {
             let Some(expressions) = part.written_out([], STEPS_MAX) else { return };
-            let mut steps = expressions.iter().flat_map(|expression| expression.steps());
-            self.is_exact |= is_exact || steps.any(needs_exact_arithmetic);
+            self.is_exact |=
+                is_exact || expressions.iter().any(|expression| expression.needs_exact_arithmetic());
             self.expression(part);
         }
     }

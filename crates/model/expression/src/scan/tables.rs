@@ -264,7 +264,8 @@ impl<'s> TableSearch<'s> {
                 return;
             }
         };
-        let mut inner = Context { constants: context.constants.min(captured), ..context.with_scope(captured) };
+        let mut inner =
+            Context { constants: context.constants.min(captured), ..context.with_scope(captured) };
         for value in values {
             self.visit(value.steps(), context);
             inner.slots.push(match context.change_of(&self.uses.of([value], scope)) {
@@ -278,7 +279,10 @@ impl<'s> TableSearch<'s> {
 
 fn may_repeat_values(step: &PostfixStep) -> bool {
     use BinaryOperator as B;
-    matches!(step, PostfixStep::Call(_) | PostfixStep::Form(_) | PostfixStep::Binary(B::FloorDivide | B::Modulo))
+    matches!(
+        step,
+        PostfixStep::Call(_) | PostfixStep::Form(_) | PostfixStep::Binary(B::FloorDivide | B::Modulo)
+    )
 }
 
 /// Makes the reads of terms that have the same context.
@@ -319,7 +323,8 @@ impl ReadMaker<'_> {
             return Some(self.whole(steps, None));
         }
         self.prefixes(steps).or_else(|| {
-            let changing: Vec<_> = used.iter().filter(|slot| self.context.slots[**slot] > Change::Never).collect();
+            let changing: Vec<_> =
+                used.iter().filter(|slot| self.context.slots[**slot] > Change::Never).collect();
             let [&argument] = changing[..] else { return None };
             (self.context.slots[argument] == Change::Recurring).then(|| self.whole(steps, Some(argument)))
         })
@@ -329,7 +334,8 @@ impl ReadMaker<'_> {
     fn whole<'s>(&mut self, steps: &'s [PostfixStep], argument: Option<usize>) -> TableRead<'s> {
         let Context { slots, constants } = self.context;
         let used = self.used_slots(steps);
-        let key: Vec<usize> = used.range(constants..).copied().filter(|slot| Some(*slot) != argument).collect();
+        let key: Vec<usize> =
+            used.range(constants..).copied().filter(|slot| Some(*slot) != argument).collect();
         let value = |slot: usize| match key.iter().chain(&argument).position(|known| *known == slot) {
             Some(index) => Expression::of_term(vec![PostfixStep::Variable(to_slot(constants + index))]),
             None => Expression::of_integer(0),
@@ -383,7 +389,10 @@ impl ReadMaker<'_> {
 }
 
 fn unnamed_variables(count: usize) -> Vec<RangeVariable> {
-    vec![RangeVariable { name: String::new(), values: Values::Open { first: literal(-1) }, guard: None }; count]
+    vec![
+        RangeVariable { name: String::new(), values: Values::Open { first: literal(-1) }, guard: None };
+        count
+    ]
 }
 
 fn to_slot(index: usize) -> Slot {

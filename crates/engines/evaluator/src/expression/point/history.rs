@@ -81,7 +81,7 @@ fn run_on_words(code: &EvalCode, start: CodeAddress, variable: i128) -> Option<(
                 continue;
             }
             // The right operand of a connective is its result.
-            EvalOp::Side | EvalOp::And | EvalOp::Or => continue,
+            EvalOp::Side { .. } | EvalOp::And | EvalOp::Or => continue,
             EvalOp::Return => return Some(()),
             _ => return None,
         };

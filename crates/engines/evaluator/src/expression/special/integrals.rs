@@ -52,6 +52,12 @@ pub(super) fn li(work: &mut WorkBudget<'_>, x: Interval) -> SpecialResult {
     EXPONENTIAL_INTEGRAL.monotone(work, &logarithm)
 }
 
+/// Returns the most that [`li`] charges for a number above 1 whose logarithm is at most `logarithm`.
+pub(in crate::expression) fn li_units(precision_bits: u32, logarithm: u32) -> u64 {
+    let end = Float::with_val(precision_bits, logarithm);
+    3 * elementary_units(precision_bits.into()) + 2 * (EXPONENTIAL_INTEGRAL.units)(&end)
+}
+
 /// Returns the cost of a series like that of exp(z) for |z| = `size`, whose terms may cancel.
 fn series_units(precision_bits: u32, size: u64) -> u64 {
     let bits = u64::from(precision_bits);

@@ -18,7 +18,7 @@ use expression::Function;
 use job::expressions::Words;
 
 use self::evaluation::split;
-pub(super) use self::long_gamma::takes as takes_long_gamma;
+pub(super) use self::{integrals::li_units, long_gamma::takes as takes_long_gamma};
 use super::work::{EvalStop, WorkBudget};
 
 /// Returns whether [`apply`] takes `function`.

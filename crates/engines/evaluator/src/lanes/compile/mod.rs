@@ -97,6 +97,7 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         accepted: results.accepted,
         rejected: results.rejected,
         term: columns(&results.term),
+        yields_balls: routine.yields_balls,
         covered: results.covered,
         settled,
         gate: routine.gate.and_then(|gate| {

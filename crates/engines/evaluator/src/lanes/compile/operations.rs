@@ -12,13 +12,13 @@ use super::emitter::{HeldColumn, HeldMask, StepEmitter};
 use crate::{
     lanes::{
         code::{
-            DivisionPart, FLOAT_BITS_MAX, LaneCall, LaneKernel, LaneStep, Mask, QUOTIENT_BITS_MAX,
+            BallStep, DivisionPart, FLOAT_BITS_MAX, LaneCall, LaneKernel, LaneStep, Mask, QUOTIENT_BITS_MAX,
             ScalarOperation, ScalarStep, WordInterval,
         },
         divisor::WordDivisor,
         wide::FourLimbs,
     },
-    routine::{IntegerBounds, Operation, RegisterWidth},
+    routine::{BallOperation, IntegerBounds, Operation, RegisterWidth},
 };
 
 const ZERO: WordInterval = WordInterval { min: 0, max: 0 };
@@ -161,9 +161,31 @@ impl StepEmitter<'_> {
                 Some(word) => self.fitted(word, result),
                 None => self.scalar(ScalarOperation::Call(function), &operands, result.bounds),
             },
+            Operation::Ball(operation) => self.ball(operation, &operands, result.bounds),
             Operation::Not => unreachable!("it is handled above"),
         };
         LaneValue::Number(LaneNumber { limbs, bounds: result.bounds.clone() })
+    }
+
+    fn ball(
+        &mut self,
+        operation: BallOperation,
+        operands: &[LaneNumber],
+        bounds: &IntegerBounds,
+    ) -> Vec<HeldColumn> {
+        let count = match operation {
+            BallOperation::OfWord => 1,
+            BallOperation::OfWideInteger => 4,
+            _ => 2,
+        };
+        let limbs: Vec<_> = operands.iter().flat_map(|operand| self.limbs(operand, count)).collect();
+        let target = [self.column(), self.column()];
+        self.call(LaneCall::Ball(BallStep {
+            operation,
+            operands: std::array::from_fn(|index| limbs.get(index).unwrap_or(&limbs[0]).column),
+            target: target.each_ref().map(|limb| limb.column),
+        }));
+        target[..limb_count(bounds)].to_vec()
     }
 
     fn narrow(&mut self, number: &LaneNumber, result: ResultShape<'_>) -> Vec<HeldColumn> {

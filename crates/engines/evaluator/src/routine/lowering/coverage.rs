@@ -1,5 +1,5 @@
 //! Lets a routine record the coverage that exact arithmetic records. An event of a reducer may happen in a loop, so it
-//! sets a flag, which the end of the routine reads. A routine defers every fraction, so it never takes `%` of one.
+//! sets a flag, which the end of the routine reads. A routine defers every `%` of a fraction.
 
 use expression::Header;
 use job::expressions::{Coverage, HeaderCoverage};

@@ -9,7 +9,7 @@ use expression::{
 use job::expressions::{Coverage, HeaderCoverage};
 use rug::Integer;
 
-use super::{Lowering, values::CountedValues};
+use super::{Lowering, number::Number, totals::Total, values::CountedValues};
 use crate::{
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
@@ -38,6 +38,8 @@ struct LoweredReducer<'e> {
     first_slot: usize,
     /// The variables of the recurrence.
     carried: Vec<Register>,
+    /// Takes the place of `state` if the terms are no integers.
+    total: Option<Total>,
 }
 
 impl Lowering<'_> {
@@ -87,7 +89,7 @@ impl Lowering<'_> {
         turns.map_or(Some(()), |turns| self.observe(&self.counter_value(turns)))
     }
 
-    pub(super) fn reduce(&mut self, reducer: Reducer, header: &Header, body: &Expression) -> Option<Bounded> {
+    pub(super) fn reduce(&mut self, reducer: Reducer, header: &Header, body: &Expression) -> Option<Number> {
         let was_in_loop = std::mem::replace(&mut self.is_in_loop, true);
         let turns = if was_in_loop { None } else { Some(self.new_counter()?) };
         let initial = Bounded::constant(matches!(reducer, Reducer::Product | Reducer::Exists | Reducer::All));
@@ -109,12 +111,16 @@ impl Lowering<'_> {
             turns,
             first_slot: self.slots.len(),
             carried,
+            total: None,
         };
 
         self.builder.open();
         self.range_loop(&mut lowered, &header.variables, &Integer::from(1))?;
         let loops = self.builder.close();
         self.builder.assign(state, &lowered.initial)?;
+        for (register, start) in lowered.total.iter().flat_map(|total| &total.starts) {
+            self.builder.assign(*register, start)?;
+        }
         let needs_term = matches!(reducer, Reducer::Min | Reducer::Max | Reducer::First | Reducer::Last);
         if needs_term {
             self.builder.assign(has_term, &Bounded::constant(false))?;
@@ -127,18 +133,13 @@ impl Lowering<'_> {
         let result =
             Bounded::register(state, self.builder.registers[state.0 as usize].clone(), lowered.is_guessed);
         if needs_term {
-            // Without a term this divides by zero, and so defers the point.
-            let divisor = Bounded::register(has_term, IntegerBounds::boolean(), false);
-            let division = Operation::Binary(BinaryOperator::FloorDivide);
-            self.builder.compute(
-                division,
-                &[&Bounded::constant(1), &divisor],
-                &IntegerBounds::boolean(),
-                false,
-                RegisterWidth::U32,
-            )?;
+            self.builder.require(&Bounded::register(has_term, IntegerBounds::boolean(), false))?;
         }
-        if reducer == Reducer::Exists { self.builder.not(&result) } else { Some(result) }
+        match lowered.total {
+            Some(total) => Some(total.value),
+            None if reducer == Reducer::Exists => self.builder.not(&result).map(Number::Integer),
+            None => Some(result.into()),
+        }
     }
 
     /// Appends the loops over `variables`. The loops around them have at most `outer_points` turns together.
@@ -236,7 +237,15 @@ impl Lowering<'_> {
 
     /// Evaluates the body, and adds it to the state. There are at most `terms_max` terms.
     fn add_term(&mut self, lowered: &mut LoweredReducer<'_>, terms_max: &Integer) -> Option<()> {
-        let term = self.expression(lowered.body)?;
+        let term = self.value(lowered.body)?;
+        let term = match self.expected(term)? {
+            Number::Integer(term) => term,
+            term => {
+                lowered.total =
+                    Some(self.add_to_total(lowered.reducer, term, lowered.has_term, terms_max)?);
+                return self.count_step(0);
+            }
+        };
         let state = lowered.state;
         let new = match lowered.reducer {
             Reducer::Sum | Reducer::Count => {
@@ -270,7 +279,9 @@ impl Lowering<'_> {
                 is_open
             }
             Reducer::First => {
-                let variable = self.slots.get(lowered.first_slot)?.clone()?;
+                let Number::Integer(variable) = self.slots.get(lowered.first_slot)?.clone()? else {
+                    return None;
+                };
                 self.only_if(&term, &mut |lowering| lowering.choose(lowered, &variable))?;
                 variable
             }
@@ -326,7 +337,7 @@ impl Lowering<'_> {
         let registers = self.builder.registers.len();
         let outer_units = std::mem::take(&mut self.units);
         self.builder.set_bounds(iteration.state, assumed.clone());
-        self.slots.push(Some(Bounded::register(iteration.state, assumed.clone(), true)));
+        self.slots.push(Some(Bounded::register(iteration.state, assumed.clone(), true).into()));
 
         self.builder.open();
         let goes_on = self.expression(iteration.condition)?;
@@ -335,7 +346,9 @@ impl Lowering<'_> {
         let test_units = self.units;
 
         self.builder.open();
+        let was_in_iteration = std::mem::replace(&mut self.is_in_iteration, true);
         let next = self.expression(iteration.next)?;
+        self.is_in_iteration = was_in_iteration;
         let next = self.builder.narrow(&next, assumed.width())?;
         self.builder.assign(iteration.state, &next)?;
         self.count_turn(iteration.turns)?;

@@ -34,7 +34,7 @@ impl Lowering<'_> {
             states
                 .iter()
                 .zip(&bounds)
-                .map(|(state, bounds)| Some(Bounded::register(*state, bounds.clone(), true))),
+                .map(|(state, bounds)| Some(Bounded::register(*state, bounds.clone(), true).into())),
         );
         let mut nexts = Vec::new();
         for (next, bounds) in recurrence.nexts.iter().zip(&bounds) {
@@ -47,7 +47,7 @@ impl Lowering<'_> {
             nexts.push(Bounded::register(copy, next.bounds, next.is_guessed));
         }
         self.slots.truncate(outer);
-        self.slots.extend(nexts.iter().cloned().map(Some));
+        self.slots.extend(nexts.iter().map(|next| Some(next.clone().into())));
         body(self)?;
         self.slots.truncate(outer);
         states.iter().zip(&nexts).try_for_each(|(state, next)| self.builder.assign(*state, next))

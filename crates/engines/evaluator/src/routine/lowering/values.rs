@@ -2,7 +2,7 @@
 
 use expression::{BinaryOperator, Comparison, Expression, Function, Values};
 
-use super::Lowering;
+use super::{Lowering, number::Number};
 use crate::{
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
@@ -26,7 +26,7 @@ pub(super) struct CountedValues {
 enum ValuesKind {
     Counter,
     /// The counter is an index.
-    List(Vec<Bounded>),
+    List(Vec<Number>),
     Digits {
         magnitude: Bounded,
         base: Bounded,
@@ -54,7 +54,10 @@ impl Lowering<'_> {
                 Some(CountedValues { first, end, includes_end: true, kind })
             }
             Values::List(items) if items.len() <= LIST_ITEMS_MAX => {
-                let items = items.iter().map(|item| self.expression(item)).collect::<Option<Vec<_>>>()?;
+                let items = items
+                    .iter()
+                    .map(|item| self.value(item).and_then(|item| self.bound(item)))
+                    .collect::<Option<Vec<_>>>()?;
                 self.count_units(items.len() as u64 * (LISTED_VALUE_UNITS + WIDE_STEP_UNITS));
                 let end = Bounded::constant(items.len());
                 Some(CountedValues {
@@ -89,26 +92,31 @@ impl Lowering<'_> {
     }
 
     /// Returns the value of the variable in the turn with this counter.
-    pub(super) fn value_at(&mut self, values: &CountedValues, counter: &Bounded) -> Option<Bounded> {
+    pub(super) fn value_at(&mut self, values: &CountedValues, counter: &Bounded) -> Option<Number> {
         match &values.kind {
-            ValuesKind::Counter => Some(counter.clone()),
+            ValuesKind::Counter => Some(counter.clone().into()),
             ValuesKind::List(items) => {
                 let (first, others) = items.split_first()?;
-                let bounds =
-                    others.iter().fold(first.bounds.clone(), |bounds, item| bounds.hull(&item.bounds));
-                let value = self.builder.new_register(bounds.clone());
-                self.builder.assign(value, first)?;
-                for (index, item) in (1..).zip(others) {
+                let general = items
+                    .iter()
+                    .try_fold(first.clone(), |general, item| self.as_general_as(general, item))?;
+                let others: Vec<_> = others
+                    .iter()
+                    .map(|item| self.as_general_as(item.clone(), &general))
+                    .collect::<Option<_>>()?;
+                let (value, targets) = self.registers_for(&general, &others)?;
+                self.assign_parts(&targets, &general)?;
+                for (index, item) in (1..).zip(&others) {
                     let is_current =
                         self.builder.compare(Comparison::Equal, counter, &Bounded::constant(index))?;
-                    self.only_if(&is_current, &mut |lowering| lowering.builder.assign(value, item))?;
+                    self.only_if(&is_current, &mut |lowering| lowering.assign_parts(&targets, item))?;
                 }
-                Some(Bounded::register(value, bounds, items.iter().any(|item| item.is_guessed)))
+                Some(value)
             }
             ValuesKind::Digits { magnitude, base, weight } => {
                 let weight = self.weight(*weight);
                 let leading = self.builder.binary(BinaryOperator::FloorDivide, magnitude, &weight)?;
-                self.builder.binary(BinaryOperator::Modulo, &leading, base)
+                self.builder.binary(BinaryOperator::Modulo, &leading, base).map(Number::Integer)
             }
         }
     }

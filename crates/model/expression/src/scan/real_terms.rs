@@ -1,0 +1,135 @@
+//! Decides from its form whether a scan computes with real numbers. The checksums of its points depend on this.
+
+use std::ptr;
+
+use super::{
+    Goal, Scan,
+    integral::{NumberSet, SlotSets},
+};
+use crate::{BinaryOperator, Expression, Form, Function, PostfixStep, parts::with_inner, split_last_operand};
+
+impl Function {
+    /// Returns whether most of its values are not exact, even for integers.
+    #[must_use]
+    pub fn is_real(self) -> bool {
+        self.is_of_analysis()
+            || self.has_balls()
+            || matches!(self, Self::Zeta | Self::Gamma | Self::Erf | Self::Digamma | Self::Agm)
+    }
+
+    /// Returns whether it is a real function that routines enclose in doubles.
+    #[must_use]
+    pub fn has_balls(self) -> bool {
+        matches!(
+            self,
+            Self::Sqrt
+                | Self::Root
+                | Self::Exp
+                | Self::Ln
+                | Self::Log10
+                | Self::LogBase
+                | Self::Sin
+                | Self::Cos
+                | Self::Tan
+                | Self::Asin
+                | Self::Acos
+                | Self::Atan
+                | Self::Sinh
+                | Self::Cosh
+                | Self::Tanh
+                | Self::Asinh
+                | Self::Li
+        )
+    }
+
+    /// Returns whether the checksum of a scan with real terms takes its integer values. It leaves out the functions that
+    /// may give a real number, and those that `%` does not compute.
+    #[must_use]
+    pub fn is_evidence(self) -> bool {
+        !self.is_real() && !matches!(self, Self::Abs | Self::Min | Self::Max | Self::Fib | Self::Factorial)
+    }
+}
+
+impl Scan {
+    /// Returns whether the filter or the body has real terms. It is false in the dialects whose routines have none.
+    #[must_use]
+    pub fn has_real_terms(&self) -> bool {
+        if !self.dialect.has_general_rewrites() || self.header.recurrence.is_some() {
+            return false;
+        }
+        let constants = SlotSets::in_dialect(&self.constants, self.dialect).0;
+        let parts = self.header.filter.iter().chain([&self.body]).collect();
+        self.seeks_real_record() || self.has_real_constant() || has_real_step(parts, &constants)
+    }
+
+    /// Returns whether it is a `min` or a `max` of terms that may be no integers, which routines can compare.
+    #[must_use]
+    pub fn seeks_real_record(&self) -> bool {
+        let carries_nothing = self.header.recurrence.is_none() && self.running.is_none();
+        let is_extreme = matches!(self.goal, Goal::Min | Goal::Max);
+        self.dialect.has_general_rewrites() && self.has_fractions && is_extreme && carries_nothing
+    }
+
+    /// Returns whether a leading `let` may be neither an integer nor a fraction.
+    pub(super) fn has_real_constant(&self) -> bool {
+        let sets = SlotSets::in_dialect(&self.constants, self.dialect).0;
+        let open = self.constants.iter().zip(&sets).filter(|(_, set)| **set == NumberSet::Reals);
+        has_real_step(open.map(|(constant, _)| constant).collect(), &sets)
+    }
+}
+
+/// `constants` has the set of each leading `let`.
+fn has_real_step(parts: Vec<&Expression>, constants: &[NumberSet]) -> bool {
+    let expressions = with_inner(parts);
+    let forms = expressions.iter().flat_map(|expression| expression.forms());
+    let dividends: std::collections::BTreeSet<_> = forms
+        .filter_map(|form| {
+            if let Form::Remainder { dividend, .. } = form { Some(ptr::from_ref(dividend)) } else { None }
+        })
+        .collect();
+    expressions.iter().any(|expression| {
+        let steps = expression.steps();
+        steps.iter().enumerate().any(|(index, step)| match step {
+            PostfixStep::Constant(_) => true,
+            PostfixStep::Call(function) => function.is_real(),
+            PostfixStep::Binary(BinaryOperator::Power)
+                if !dividends.contains(&ptr::from_ref(*expression)) =>
+            {
+                let (base, exponent) = split_last_operand(&steps[..index]);
+                base.last() != Some(&PostfixStep::Negate) && is_fractional(exponent, constants)
+            }
+            _ => step.is_of_analysis(),
+        })
+    })
+}
+
+/// Returns whether an exponent is mostly no integer. One such as `(n - 1)/2` is mostly meant to be one.
+fn is_fractional(exponent: &[PostfixStep], constants: &[NumberSet]) -> bool {
+    /// What is known about a part of the exponent.
+    #[derive(Clone, Copy)]
+    struct Part {
+        varies: bool,
+        is_fractional: bool,
+    }
+    let mut stack: Vec<Part> = Vec::new();
+    for step in exponent {
+        let operands = stack.split_off(stack.len().saturating_sub(step.operands()));
+        let varies = match step {
+            PostfixStep::Variable(slot) => slot.0 as usize >= constants.len(),
+            PostfixStep::Form(_) => true,
+            _ => operands.iter().any(|operand| operand.varies),
+        };
+        let is_fractional = match (step, &operands[..]) {
+            (PostfixStep::Number(number), _) => number.exponent < 0,
+            (PostfixStep::Variable(slot), _) => constants.get(slot.0 as usize) == Some(&NumberSet::Reals),
+            (PostfixStep::Binary(BinaryOperator::Divide), [left, right]) if !left.varies || right.varies => {
+                true
+            }
+            (PostfixStep::Binary(BinaryOperator::FloorDivide), _) => false,
+            (PostfixStep::Call(function), _) if function.is_evidence() => false,
+            _ => operands.iter().any(|operand| operand.is_fractional),
+        };
+        stack.push(Part { varies, is_fractional });
+    }
+    stack.pop().is_some_and(|part| part.is_fractional)
+}
