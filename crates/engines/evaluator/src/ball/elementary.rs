@@ -61,6 +61,22 @@ fn horner<const TERMS: usize>(coefficients: &[f64; TERMS], z: f64) -> f64 {
     sum
 }
 
+/// Sums the series in parts, since the compiler makes vector instructions only of a short loop.
+#[inline(always)]
+fn li_series(y: f64) -> f64 {
+    let parts = LI_SERIES.as_chunks::<20>().0;
+    let sums = [
+        horner(&parts[0], y),
+        horner(&parts[1], y),
+        horner(&parts[2], y),
+        horner(&parts[3], y),
+        horner(&parts[4], y),
+        horner(&parts[5], y),
+    ];
+    let fifth_power = y * y * y * y * y;
+    horner(&sums, (fifth_power * fifth_power) * (fifth_power * fifth_power))
+}
+
 #[expect(clippy::return_self_not_must_use, reason = "all methods are pure")]
 impl Ball {
     /// The middle is 2^k m with m from √½ to √2, and ln m is 2 atanh s for s = (m - 1) / (m + 1).
@@ -152,13 +168,13 @@ impl Ball {
 
     /// li x is γ + ln y + the sum of y^k / (k k!) from k = 1 on, for y = ln x.
     ///
-    /// All terms are positive, and the term k has at most 3 k roundings. The tail is below u of the sum. So the sum has an
+    /// All terms are positive, and none has more than 360 roundings. The tail is below u of the sum. So the sum has an
     /// error below 400 u of it. Its slope is (x - 1) / y, which is less than twice the sum plus 1. A radius below 1/4 does
     /// not raise that by half.
     #[inline(always)]
     pub fn li(self) -> Self {
         let y = self.ln();
-        let sum = y.middle * horner(&LI_SERIES, y.middle);
+        let sum = y.middle * li_series(y.middle);
         let series = Self::around(sum, 400.0 * ROUNDOFF * sum + (3.0 * sum + 1.5) * y.radius);
         let is_covered = (y.radius < 0.25) & (y.middle + 0.25 < f64::from(LI_LOGARITHM_MAX));
         series.plus(y.ln()).plus(Self::around(EULER_GAMMA, 0.0)).valid_if(is_covered)

@@ -103,7 +103,10 @@ pub(super) fn run(step: &BallStep, selected: ScalarLanes<'_>) {
 fn sweep(step: &BallStep, selected: ScalarLanes<'_>, function: impl Fn([i64; 4]) -> LaneOutput) {
     let ScalarLanes { memory, mask, deferred, lanes } = selected;
     let groups = memory.groups(mask, lanes.div_ceil(GROUP_LANES));
-    let constants = step.operands.map(|limb| Cell::new([memory.column(limb).get(0); STRETCH_LANES]));
+    let mut constants = [const { None }; 4];
+    for (constant, limb) in constants.iter_mut().zip(step.operands).filter(|(_, limb)| limb.stride == 0) {
+        *constant = Some(Cell::new([memory.column(limb).get(0); STRETCH_LANES]));
+    }
     let mut failures = [0_i64; STRETCH_LANES];
     for (index, groups) in groups.chunks(STRETCH_LANES / GROUP_LANES).enumerate() {
         if groups.iter().all(|group| group.get() == 0) {
@@ -112,9 +115,9 @@ fn sweep(step: &BallStep, selected: ScalarLanes<'_>, function: impl Fn([i64; 4])
         let first = index * STRETCH_LANES;
         let count = groups.len() * GROUP_LANES;
         let words = |column| &memory.words(column, first + count)[first..];
-        let operand = |limb: usize| match step.operands[limb] {
-            column if column.stride == 0 => &constants[limb].as_array_of_cells()[..],
-            column => words(column),
+        let operand = |limb: usize| match &constants[limb] {
+            Some(constant) => &constant.as_array_of_cells()[..],
+            None => words(step.operands[limb]),
         };
         let operands =
             [&operand(0)[..count], &operand(1)[..count], &operand(2)[..count], &operand(3)[..count]];

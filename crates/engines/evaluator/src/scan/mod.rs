@@ -256,7 +256,13 @@ pub fn scan_block_exactly(
 pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine> {
     let control = Control::default();
     let pass = FastPass::new(task, None, &control);
-    let Ok(TaskScanner::Pointwise { scanner, .. }) = TaskScanner::new(&pass, positions.clone(), true) else {
+    let Some((scan, _)) =
+        pass.scan.as_ref().filter(|(scan, _)| !scan.is_ordered() || scan.seeks_real_record())
+    else {
+        return Vec::new();
+    };
+    let Ok(scanner) = BlockScanner::new(scan, positions.clone(), point_rules(task, scan, &control), None)
+    else {
         return Vec::new();
     };
     let mut walk = scanner.walk(&positions);

@@ -130,8 +130,8 @@ fn an_endless_iteration_and_an_endless_range_are_refused() {
 const SHARED_STATEMENTS: [&str; 10] = [
     "find n in 1..=9000: sigma(n)/n == 3 or n/7 + 0.5 == floor(n/5)",
     "count(n in 1..=3000: n % 60 < sqrt(n) + sin(n))",
-    "max(n in 3..=2000 if n % 3 != 1: sigma(n)/(n*ln(ln(n + 99))))",
-    "min(n in 1..=9000: totient(n)/n)",
+    "max(n in 3..=20000 if n % 30 == 2: sigma(n)/(n*ln(ln(n + 99))))",
+    "min(n in 1..=20000: totient(n)/n)",
     "find n in 1..=30000: n % 4001 == 7",
     "count(n in 1..=30000 if is_prime(n): is_prime(n + 2))",
     "count(a in 1..=300, b in a..=300: gcd(a, b) == 1)",

@@ -57,9 +57,10 @@ fn a_user_is_told_what_is_sieved() {
         ),
         ("let f(x) = totient(x + 1): for a in 1..=9, b in 1..=9: f(a * b) > 0", "sieved for `totient`"),
         ("for n in 1..=10^6: sum(k in 1..=n: moebius(k))^2 <= n", "sieved for `moebius`"),
-        ("for n in 3..=99 if is_prime(n): sigma(n) > ln(n)", "sieved for `is_prime`"),
+        ("for n in 3..=99 if is_prime(n): sigma(n) > zeta(n)", "sieved for `is_prime`"),
+        ("for n in 3..=99: sigma(n) > zeta(2) * ln(n)", "sieved for `sigma`"),
         (
-            "for n in 3..=99: sigma(n) > ln(n)",
+            "for n in 3..=99: sigma(n) > zeta(n)",
             "not sieved, since `sigma` stands in a part that only exact arithmetic evaluates",
         ),
         ("for n in 1..=99: n > 0", "not sieved, since it tests no primes and does not factor"),
