@@ -5,7 +5,7 @@ use std::{num::NonZeroUsize, sync::Arc};
 
 use arithmetic::control::Control;
 
-use crate::sieve::BasePrimes;
+use crate::{memo::Memo, sieve::BasePrimes};
 
 /// A cache may always take this much. It is part of the memory that a worker leaves free for expressions.
 const BYTES_MIN: u64 = 16 << 20;
@@ -18,6 +18,7 @@ const MEMO_BYTES_MAX: u64 = 64 << 20;
 #[derive(Debug)]
 pub struct ScanCache {
     bytes: u64,
+    pub(crate) memo: Memo,
     pub(crate) sieves: BasePrimes,
 }
 
@@ -39,8 +40,7 @@ impl ScanCache {
     pub fn within(bytes: u64) -> Self {
         let bytes = bytes.max(BYTES_MIN);
         let memo_bytes = (bytes / 4).min(MEMO_BYTES_MAX);
-        let _ = memo_bytes;
-        Self { bytes, sieves: BasePrimes::default() }
+        Self { bytes, memo: Memo::within(memo_bytes), sieves: BasePrimes::default() }
     }
 
     /// Lets the computation of `control` use this cache. It must not have begun.

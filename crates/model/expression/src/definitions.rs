@@ -144,7 +144,8 @@ impl Definitions {
             return Ok(used);
         }
         let earlier = EarlierDefinitions { all: self, count };
-        let (_, state) = run_without_hints(line, self.dialect, NameScope::within(&earlier), written_statement);
+        let (_, state) =
+            run_without_hints(line, self.dialect, NameScope::within(&earlier), written_statement);
         let mut pending = state.scope.used_outer;
         let mut bytes = line.len();
         while let Some(index) = pending.pop() {

@@ -222,7 +222,9 @@ fn renumbered(formula: LogicFormula, step: impl Fn(u32) -> u32, index: impl Fn(u
     use LogicFormula as L;
     let moved = |term: Term| Term { first: step(term.first), end: step(term.end) };
     match formula {
-        L::Compare { operator, left, right } => L::Compare { operator, left: moved(left), right: moved(right) },
+        L::Compare { operator, left, right } => {
+            L::Compare { operator, left: moved(left), right: moved(right) }
+        }
         L::IsPrime(term) => L::IsPrime(moved(term)),
         L::IsSquare(term) => L::IsSquare(moved(term)),
         L::IsPower(term) => L::IsPower(moved(term)),

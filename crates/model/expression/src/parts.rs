@@ -59,7 +59,9 @@ impl Header {
             parts.extend(&mut variable.guard);
             match &mut variable.values {
                 Values::Range { first, end, .. } => parts.extend([first, end]),
-                Values::Open { first: part } | Values::Divisors(part) | Values::PrimeFactors(part) => parts.push(part),
+                Values::Open { first: part } | Values::Divisors(part) | Values::PrimeFactors(part) => {
+                    parts.push(part)
+                }
                 Values::Digits { number, base } => parts.extend([number, base]),
                 Values::List(items) => parts.extend(items),
             }
@@ -100,7 +102,9 @@ impl Form {
             Self::Iterate { start, condition, next, .. } => vec![start, condition, next],
             Self::Remainder { dividend, divisor } => vec![dividend, divisor],
             Self::Limit(limit) => limit.first.iter_mut().chain(&mut limit.end).collect(),
-            Self::Hypergeometric { upper, lower, argument } => upper.iter_mut().chain(lower).chain([argument]).collect(),
+            Self::Hypergeometric { upper, lower, argument } => {
+                upper.iter_mut().chain(lower).chain([argument]).collect()
+            }
         }
     }
 

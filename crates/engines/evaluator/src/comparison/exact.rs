@@ -25,6 +25,7 @@ use crate::expression::{
     EvalStop,
     point::{Carried, PointEvaluator, PointResult, PointRules, PointValue, Untested, VariableValues},
     quick::WordFraction,
+    tables::TaskTables,
 };
 
 /// A [`PointEvaluator`] that compares some of its results with the reference. It dereferences to the evaluator for the methods that
@@ -60,6 +61,16 @@ impl<'s> ComparedEvaluator<'s> {
 
     pub(crate) fn for_part(&self, scan: &'s Scan) -> Self {
         Self::of(self.exact.for_part(scan), self.subject.as_ref().map(|subject| subject.for_part(scan)))
+    }
+
+    /// See [`PointEvaluator::for_table`]. It compares nothing, since the entries of the table are compared.
+    pub(crate) fn for_table(&self, scan: &'s Scan, tables: TaskTables<'s>) -> Self {
+        Self::of(self.exact.for_table(scan, tables), None)
+    }
+
+    /// See [`PointEvaluator::share`].
+    pub(crate) fn share(&mut self, tables: TaskTables<'s>) {
+        self.exact.share(tables);
     }
 
     fn of(exact: PointEvaluator<'s>, subject: Option<Subject>) -> Self {
@@ -247,7 +258,7 @@ fn compare(
     subject.report(point, None, contrast)
 }
 
-fn values_of(carried: &[Carried]) -> Vec<reference::Result<Value>> {
+pub(super) fn values_of(carried: &[Carried]) -> Vec<reference::Result<Value>> {
     let value =
         |value: &Carried| value.as_ref().map(|value| value_of(&value.encoded())).map_err(|_| Stop::Unsettled);
     carried.iter().map(value).collect()

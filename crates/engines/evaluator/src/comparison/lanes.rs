@@ -13,6 +13,7 @@ use super::{
     task::{Choice, ChunkBudget},
 };
 use crate::{
+    expression::tables::ScanTables,
     lanes::{LaneCode, LaneRequest, LaneResult, SeenPoint},
     routine::PointRun,
 };
@@ -33,8 +34,9 @@ impl Subject {
         code: &LaneCode,
         runs: &[PointRun],
         request: LaneRequest<'_>,
+        tables: &ScanTables<'_>,
     ) -> Result<LaneResult, Cancelled> {
-        let run = || self.run_and_compare(code, runs, request);
+        let run = || self.run_and_compare(code, runs, request, tables);
         if self.has_terms() { allowance::with_second_allowance(run) } else { run() }
     }
 
@@ -43,6 +45,7 @@ impl Subject {
         code: &LaneCode,
         runs: &[PointRun],
         request: LaneRequest<'_>,
+        tables: &ScanTables<'_>,
     ) -> Result<LaneResult, Cancelled> {
         let points: u32 = runs.iter().map(|run| run.length).sum();
         let mut budget = None;
@@ -65,7 +68,7 @@ impl Subject {
         };
         let LaneRequest { inputs, hits_wanted, terms, .. } = request;
         let request = LaneRequest { inputs, hits_wanted, terms, watched: &watched };
-        let mut result = code.run_with(runs, request, &self.comparison.control)?;
+        let mut result = code.run_reading(runs, request, tables, &self.comparison.control)?;
         if watched.is_empty() {
             return Ok(result);
         }

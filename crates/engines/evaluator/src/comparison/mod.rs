@@ -11,6 +11,7 @@
 //! | `exact` | the points of exact arithmetic, every counterexample, the guards, and the bounds of inner variables |
 //! | `stretch` | consecutive points of a card |
 //! | `running` | running sums, and their rewrite |
+//! | `tables` | the entries of tables |
 //! | `lines` | the expressions of a batch, and the answers in a certificate |
 //!
 //! The `allowance` of time decides how many points are compared. No outcome depends on that.
@@ -24,6 +25,7 @@ mod printed;
 mod running;
 mod stretch;
 mod subject;
+mod tables;
 mod task;
 mod written;
 
@@ -31,6 +33,7 @@ pub(crate) use self::{
     exact::ComparedEvaluator,
     stretch::Stretch,
     subject::Subject,
+    tables::{PrefixStart, TableSubject},
     task::{Choice, Comparison},
 };
 pub use self::{

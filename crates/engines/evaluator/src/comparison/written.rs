@@ -104,7 +104,7 @@ impl WrittenScan {
         let tree = StatementTree::parse(&key.text, key.dialect).ok()?;
         let written = match (key.header, tree.root) {
             (Some(number), _) => {
-                let source = ScanSource::parse_in(&key.text, key.dialect).ok()?;
+                let source = ScanSource::parse_as_written(&key.text, key.dialect).ok()?;
                 let site = source.sites().into_iter().find(|site| site.number == number as usize)?;
                 Loop::of_reducer(site.reducer, site.header, site.body)
             }

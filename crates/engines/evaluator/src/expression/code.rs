@@ -17,12 +17,12 @@
 //! A guard stands between `BeginGuard` and `EndGuard` after the `NextValue` of the variable before it. A recurrence binds
 //! its variables before the first range, and assigns them between the filter and the body.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use expression::{
     BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, Limit, LogicFormula,
-    NamedConstant, NamedHeader, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, Values,
-    split_last_operand,
+    NamedConstant, NamedHeader, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, TableRead,
+    Values, split_last_operand,
 };
 use job::{
     answers::Version,
@@ -58,6 +58,13 @@ pub(super) enum EvalOp {
         operands: usize,
         upper: usize,
     },
+    /// Drops the values of these [invariant terms](InvariantTerm), because their loop begins.
+    Forget(Range<usize>),
+    /// If the invariant term with this number has a value, pushes that and jumps past the term.
+    Reuse(usize, CodeAddress),
+    Keep(InvariantTerm),
+    /// If the table of the read with this number has the entry, pushes that and jumps past the term.
+    Recall(usize, CodeAddress),
     /// Adds the top value to the evidence, unless a loop is running.
     Side,
     /// With `is_negated`, includes the `not` in front of the comparison.
@@ -118,6 +125,20 @@ pub(super) enum EvalOp {
         turn: CodeAddress,
     },
     EndIteration,
+}
+
+/// A term that a loop around it [does not change](Form::invariant_terms).
+#[derive(Debug, Clone, Copy)]
+pub(super) struct InvariantTerm {
+    pub(super) number: usize,
+    pub(super) is_boolean: bool,
+}
+
+/// Where the value of a term may come from. If both apply, the later one is asked first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum TermSource {
+    Table,
+    EarlierTurn,
 }
 
 /// A variable of a reducer's header.
@@ -255,11 +276,31 @@ pub(super) struct CodeBuilder<'e> {
     functions: Vec<CalledFunction<'e>>,
     /// Maps the address of a function's body, and the number of variables that it sees, to the function's index.
     indices: BTreeMap<(*const Expression, u32), usize>,
+    reads: &'e [TableRead<'e>],
+    /// Maps the first step of a term, its length and a source, to the number of its read or its invariant term.
+    shared: BTreeMap<(*const PostfixStep, usize, TermSource), usize>,
+    invariant_terms: usize,
 }
 
 impl<'e> CodeBuilder<'e> {
     pub(super) fn new(version: Version, headers: &'e [NamedHeader<'e>]) -> Self {
-        Self { version, headers, code: EvalCode::default(), functions: Vec::new(), indices: BTreeMap::new() }
+        Self {
+            version,
+            headers,
+            code: EvalCode::default(),
+            functions: Vec::new(),
+            indices: BTreeMap::new(),
+            reads: &[],
+            shared: BTreeMap::new(),
+            invariant_terms: 0,
+        }
+    }
+
+    pub(super) fn with_reads(mut self, reads: &'e [TableRead<'e>]) -> Self {
+        for (number, read) in reads.iter().enumerate().filter(|(_, read)| read.prefix_range().is_none()) {
+            self.shared.insert((read.steps.as_ptr(), read.steps.len(), TermSource::Table), number);
+        }
+        Self { reads, ..self }
     }
 
     /// Compiles an expression that sees so many variables, and returns its address.
@@ -303,6 +344,8 @@ impl<'e> CodeBuilder<'e> {
         if let EvalOp::SkipIfFalse(target)
         | EvalOp::SkipIfTrue(target)
         | EvalOp::Branch(target)
+        | EvalOp::Reuse(_, target)
+        | EvalOp::Recall(_, target)
         | EvalOp::Jump(target)
         | EvalOp::NextValue(target)
         | EvalOp::BeginGuard(target)
@@ -384,8 +427,63 @@ impl<'e> CodeBuilder<'e> {
         }
     }
 
-    fn steps(&mut self, steps: &'e [PostfixStep], scope: CodeScope) {
-        for step in steps {
+    /// Compiles the longest term at the start of `steps` that has a source, and returns its length.
+    #[inline(never)]
+    fn shared_term(&mut self, steps: &'e [PostfixStep], scope: CodeScope) -> Option<usize> {
+        let first = steps.as_ptr();
+        let candidates = (first, 0, TermSource::Table)..=(first, steps.len(), TermSource::EarlierTurn);
+        let (&key, &number) = self.shared.range(candidates).next_back()?;
+        let (_, length, source) = key;
+        let skip = self.emit(match source {
+            TermSource::Table => EvalOp::Recall(number, OPEN),
+            TermSource::EarlierTurn => EvalOp::Reuse(number, OPEN),
+        });
+        self.shared.remove(&key);
+        self.steps(&steps[..length], scope);
+        self.shared.insert(key, number);
+        if source == TermSource::EarlierTurn {
+            let is_boolean = matches!(&steps[0], PostfixStep::Form(form) if !form.is_value());
+            self.emit(EvalOp::Keep(InvariantTerm { number, is_boolean }));
+        }
+        self.close_jump(skip);
+        Some(length)
+    }
+
+    /// Numbers the terms that a loop does not change, unless a loop around it has done so. Returns those numbers.
+    #[inline(never)]
+    fn begin_invariant_terms(&mut self, form: &'e Form, scope: CodeScope) -> Range<usize> {
+        let first = self.invariant_terms;
+        if form.is_loop() && self.version.dialect().has_general_rewrites() {
+            for term in form.invariant_terms(scope.variables as usize) {
+                self.shared.entry((term.as_ptr(), term.len(), TermSource::EarlierTurn)).or_insert_with(
+                    || {
+                        self.invariant_terms += 1;
+                        self.invariant_terms - 1
+                    },
+                );
+            }
+        }
+        if first < self.invariant_terms {
+            self.emit(EvalOp::Forget(first..self.invariant_terms));
+        }
+        first..self.invariant_terms
+    }
+
+    /// The middle of a chain of comparisons is compiled twice, and then needs new numbers.
+    fn end_invariant_terms(&mut self, numbers: &Range<usize>) {
+        if !numbers.is_empty() {
+            self.shared
+                .retain(|(.., source), number| *source == TermSource::Table || !numbers.contains(number));
+        }
+    }
+
+    fn steps(&mut self, mut steps: &'e [PostfixStep], scope: CodeScope) {
+        while let Some(step) = steps.first() {
+            let shared = self.shared_term(steps, scope);
+            steps = &steps[shared.unwrap_or(1)..];
+            if shared.is_some() {
+                continue;
+            }
             let operation = match step {
                 PostfixStep::Integer(value) => EvalOp::Word(i128::from(*value)),
                 PostfixStep::Number(number) => self.number(number),
@@ -395,7 +493,9 @@ impl<'e> CodeBuilder<'e> {
                 PostfixStep::Binary(operator) => EvalOp::Binary(*operator),
                 PostfixStep::Call(function) => EvalOp::Call(*function),
                 PostfixStep::Form(form) => {
+                    let numbers = self.begin_invariant_terms(form, scope);
                     self.form(form, scope);
+                    self.end_invariant_terms(&numbers);
                     continue;
                 }
             };
@@ -511,6 +611,7 @@ impl<'e> CodeBuilder<'e> {
         let inner = header.variables.iter().fold(scope, |scope, _| scope.with_variable());
         let carried = header.recurrence.as_ref().map(|recurrence| self.starts(recurrence, scope, inner));
         let mut outermost = None;
+        let mut recall = None;
         let mut innermost = OPEN;
         for (index, variable) in header.variables.iter().enumerate() {
             if let Some(guard) = &variable.guard {
@@ -522,6 +623,13 @@ impl<'e> CodeBuilder<'e> {
             for part in variable.values.parts() {
                 self.expression(part, scope);
             }
+            let is_read = |read: &TableRead<'_>| {
+                read.prefix_range()
+                    .zip(variable.values.range())
+                    .is_some_and(|(read, own)| std::ptr::eq(read.0, own.0))
+            };
+            recall =
+                self.reads.iter().position(is_read).map(|number| self.emit(EvalOp::Recall(number, OPEN)));
             self.emit(EvalOp::BeginRange(RangeShape {
                 slot: scope.next_slot(),
                 source: ValueSource::of(&variable.values),
@@ -551,6 +659,9 @@ impl<'e> CodeBuilder<'e> {
         self.emit(EvalOp::EndReducer);
         if let Some(recurrence) = &header.recurrence {
             self.emit(EvalOp::Unbind(recurrence.starts.len()));
+        }
+        if let Some(recall) = recall {
+            self.close_jump(recall);
         }
         let end = self.code.operations.len();
         self.code.reducers.push(ReducerSpan { begin, end, header: std::ptr::from_ref(header).addr() });

@@ -1,6 +1,7 @@
 //! Runs the code of any expression, exactly or with enclosures. This is the general evaluator, with which every fast
 //! path must agree. It does not recurse, except into the body of an integral or an infinite range.
 
+mod reuse;
 mod scans;
 
 use expression::{BinaryOperator, Comparison, Function, Limit, Slot};
@@ -58,6 +59,11 @@ pub(super) struct Evaluator<'a> {
     told_side: Option<usize>,
     /// Its value in the latest comparison outside all loops.
     told_value: Option<StackValue>,
+    /// The value of each term that its running loop does not change, once it is computed.
+    kept: Vec<Option<LoopResult>>,
+    tables: Option<reuse::PointTables<'a>>,
+    enclosed_entry_turns: Option<u64>,
+    last_turns: u64,
 }
 
 /// The state to which an evaluation returns if a guard is undefined. That is refused only at a point behind the guard.
@@ -96,6 +102,10 @@ impl<'a> Evaluator<'a> {
             has_only_words: true,
             told_side: None,
             told_value: None,
+            kept: Vec::new(),
+            tables: None,
+            enclosed_entry_turns: None,
+            last_turns: 0,
         }
     }
 
@@ -250,6 +260,10 @@ impl<'a> Evaluator<'a> {
             EvalOp::Dividend(code) => self.dividend(code)?,
             EvalOp::Limit(limit, variables) => self.limit(limit, *variables)?,
             EvalOp::Hypergeometric { operands, upper } => self.hypergeometric(*operands, *upper)?,
+            EvalOp::Forget(numbers) => self.forget(numbers.clone()),
+            EvalOp::Reuse(number, target) => return jump_if(self.reuse(*number)?, target),
+            EvalOp::Keep(term) => self.keep(*term)?,
+            EvalOp::Recall(read, target) => return jump_if(self.recall(*read)?, target),
             EvalOp::Side => self.side()?,
             EvalOp::Compare { operator, is_negated } => self.compare(*operator, *is_negated)?,
             EvalOp::IsPrime => self.test_prime()?,
@@ -655,6 +669,7 @@ impl<'a> Evaluator<'a> {
 
     fn end_loop(&mut self, ended: EndedLoop) -> Result<(), EvalStop> {
         if self.loops.is_empty() {
+            self.last_turns = ended.turns;
             self.absorb(&StackValue::Word(ended.turns.into()))?;
             if self.evidence.is_digest() {
                 match &ended.result {

@@ -3,6 +3,8 @@
 //! Such a value is exact, or an enclosure that no longer narrows. It passes through a [`ScanValue`] unchanged, so a scan
 //! goes on in the same way from a checkpoint, a block or a task.
 
+use std::borrow::Cow;
+
 use analysis::Interval;
 use job::expressions::{RefusalKind, ScanValue, SignedBytes, Words};
 use rug::{Float, Integer, Rational, float::Round, integer::Order, ops::DivRounding};
@@ -174,6 +176,33 @@ impl FixedValue {
         !matches!(self, Self::Between(_))
     }
 
+    pub(crate) fn is_fraction(&self) -> bool {
+        matches!(self, Self::Exact(value) if !value.is_integer())
+    }
+
+    #[inline]
+    pub(crate) fn word(&self) -> Option<i128> {
+        if let Self::Word(word) = self { Some(*word) } else { None }
+    }
+
+    fn exact(&self) -> Option<Cow<'_, Rational>> {
+        match self {
+            Self::Word(word) => Some(Cow::Owned((*word).into())),
+            Self::Exact(value) => Some(Cow::Borrowed(value)),
+            Self::Between(_) => None,
+        }
+    }
+
+    /// Returns about the size of its allocations.
+    pub(crate) fn owned_bytes(&self) -> usize {
+        const OVERHEAD_BYTES: u64 = 64;
+        if self.word().is_some() {
+            0
+        } else {
+            usize::try_from(self.bits() / 8 + OVERHEAD_BYTES).unwrap_or(usize::MAX)
+        }
+    }
+
     /// Returns about the size of its encoding.
     pub(crate) fn bits(&self) -> u64 {
         match self {
@@ -208,6 +237,37 @@ impl FixedValue {
             (Self::Exact(sum), Self::Exact(value)) => (sum + value).into(),
             (sum, _) => Self::of_interval(&sum.interval(precision_bits).sum(&other.interval(precision_bits))),
         };
+    }
+
+    /// Like [`Self::add`]. Returns false, and stays as it is, if the product is too large or too small to enclose.
+    pub(crate) fn multiply(&mut self, other: &Self, precision_bits: u32) -> bool {
+        if let (Some(left), Some(right)) = (self.exact(), other.exact()) {
+            *self = Rational::from(&*left * &*right).into();
+            return true;
+        }
+        let product = self.interval(precision_bits).product(&other.interval(precision_bits)).checked();
+        product.map(|product| *self = Self::of_interval(&product)).is_ok()
+    }
+
+    /// Becomes the greater of both values, or else the smaller one.
+    pub(crate) fn choose(&mut self, other: Self, wants_greater: bool, precision_bits: u32) {
+        let is_less = if let (Some(own), Some(other)) = (self.word(), other.word()) {
+            own < other
+        } else if let (Some(own), Some(other)) = (self.exact(), other.exact()) {
+            own < other
+        } else {
+            let own = self.interval(precision_bits);
+            let other = other.interval(precision_bits);
+            if own.low <= other.high && other.low <= own.high {
+                *self =
+                    Self::of_interval(&if wants_greater { own.maximum(&other) } else { own.minimum(&other) });
+                return;
+            }
+            own.high < other.low
+        };
+        if is_less == wants_greater {
+            *self = other;
+        }
     }
 
     /// Returns the floor of its lower end and the ceiling of its upper end, each times `scale`.

@@ -21,7 +21,7 @@ use crate::words::{STEP_UNITS, TURN_UNITS};
 /// A reducer that cannot finish within the budget runs for so much work, to learn the cost of its turns.
 const SAMPLE_UNITS: u64 = 5_000_000;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum LoopResult {
     Value(StackValue),
     Truth(Truth),
@@ -217,6 +217,11 @@ impl OpenLoops {
         self.reducers.truncate(depths.reducers);
         self.ranges.truncate(depths.ranges);
         self.iterations.truncate(depths.iterations);
+    }
+
+    /// Abandons the innermost reducer, which has begun no range.
+    pub(super) fn abandon_reducer(&mut self) {
+        self.reducers.pop();
     }
 
     /// Refuses the filter at the current point if it is unknown.

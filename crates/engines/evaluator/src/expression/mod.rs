@@ -109,6 +109,7 @@ mod residue;
 mod rules;
 mod sharing;
 mod special;
+pub(crate) mod tables;
 mod term;
 mod truth;
 mod value;

@@ -1,6 +1,7 @@
 //! Evaluates a scan at single points with exact arithmetic, which defines what it means.
 
 mod history;
+mod loans;
 mod trials;
 mod values;
 
@@ -16,6 +17,7 @@ use wire::limits::{CARRIED_BITS_MAX, WORK_UNITS_MAX};
 
 use self::values::VariableCode;
 pub(crate) use self::{
+    loans::sampled_offset,
     trials::{SumsRead, UNREAD_TERM_UNITS_MAX, missing_sum, missing_sum_index},
     values::VariableValues,
 };
@@ -28,6 +30,7 @@ use super::{
     history::{canonical_refusal, has_flat_costs},
     quick::{QuickTerm, WordFraction},
     rules::AnswerRules,
+    tables::{ScanTables, TaskTables},
     term::Arithmetic,
     truth::{Truth, unsettled_first},
     value::StackValue,
@@ -40,6 +43,10 @@ pub(crate) type Carried = Result<FixedValue, Refusal>;
 
 /// A point that reads a running sum of more terms is refused.
 pub(crate) const SUM_TERMS_MAX: u128 = 1 << 44;
+
+/// A point that an enclosed entry of a table leaves unsettled is evaluated again as it is written, if the entry has at most
+/// so many turns, or the statement at most so many positions.
+const REPEATED_TURNS_MAX: u64 = 1 << 12;
 
 /// What all points of a task have in common.
 #[derive(Debug, Clone, Copy)]
@@ -69,6 +76,9 @@ pub(crate) struct PointEvaluator<'s> {
     events: HeaderCoverage,
     initial_coverage: Coverage,
     has_gate: bool,
+    tables: ScanTables<'s>,
+    /// `None` unless the points share their budgets.
+    lenders: Option<loans::Lenders>,
 }
 
 /// Which conditions of the header are still to be evaluated at a point.
@@ -106,7 +116,7 @@ pub(crate) enum PointValue {
 impl<'s> PointEvaluator<'s> {
     /// Evaluates the constants of `scan`, with the budget of a whole expression.
     pub(crate) fn new(scan: &'s Scan, rules: PointRules<'s>) -> Result<Self, EvalStop> {
-        let (mut compiled, starts) = Self::compiled(scan, rules);
+        let (mut compiled, starts) = Self::compiled(scan, rules, TaskTables::default());
         let given = |value: &Option<ScanValue>| {
             value.as_ref().map(|value| FixedValue::decoded(value, compiled.precision_bits()).to_stack())
         };
@@ -121,13 +131,37 @@ impl<'s> PointEvaluator<'s> {
 
     /// Returns the evaluator of another scan with the same constants.
     pub(crate) fn for_part(&self, scan: &'s Scan) -> Self {
-        Self::compiled(scan, self.rules).0.with_constants(self.constants.clone())
+        self.for_table(scan, self.tables.task.clone())
+    }
+
+    /// Returns the evaluator of a scan that has the first of these constants, and reads `tables`.
+    pub(crate) fn for_table(&self, scan: &'s Scan, tables: TaskTables<'s>) -> Self {
+        Self::compiled(scan, self.rules, tables)
+            .0
+            .with_constants(self.constants[..scan.constants.len()].to_vec())
+    }
+
+    /// Lets the points share these tables, and their budgets.
+    pub(crate) fn share(&mut self, tables: TaskTables<'s>) {
+        if !tables.sources.is_empty() {
+            *self = Self { initial_coverage: self.initial_coverage, ..self.for_table(self.scan, tables) };
+        }
+        self.lenders = self.scan.dialect.has_general_rewrites().then(loans::Lenders::default);
+    }
+
+    pub(crate) fn tables(&self) -> &ScanTables<'s> {
+        &self.tables
+    }
+
+    pub(crate) fn control(&self) -> &'s Control {
+        self.rules.control
     }
 
     /// Returns an evaluator without constants, and the addresses of their code.
-    fn compiled(scan: &'s Scan, rules: PointRules<'s>) -> (Self, Vec<CodeAddress>) {
+    fn compiled(scan: &'s Scan, rules: PointRules<'s>, tables: TaskTables<'s>) -> (Self, Vec<CodeAddress>) {
         let headers = scan.headers();
-        let mut builder = CodeBuilder::new(rules.answers.answers, &headers);
+        let tables = ScanTables::new(scan, tables);
+        let mut builder = CodeBuilder::new(rules.answers.answers, &headers).with_reads(&tables.reads);
         let constants: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let variables = (constants.len()..).zip(&scan.header.variables);
@@ -158,6 +192,8 @@ impl<'s> PointEvaluator<'s> {
             events: HeaderCoverage::of(&scan.header, &headers),
             initial_coverage: Coverage::default(),
             has_gate: scan.gate().is_some(),
+            tables,
+            lenders: None,
         };
         (evaluator, constants)
     }
@@ -179,6 +215,11 @@ impl<'s> PointEvaluator<'s> {
     /// Returns what the scan has met before its first point.
     pub(crate) fn initial_coverage(&self) -> Coverage {
         self.initial_coverage
+    }
+
+    /// Returns the event that the header is reached.
+    pub(crate) fn header_coverage(&self) -> Coverage {
+        self.events.reached
     }
 
     /// Returns the event that the body is evaluated.
@@ -219,7 +260,15 @@ impl<'s> PointEvaluator<'s> {
         let attempt = |units, trusts_probable_primes| {
             self.attempt(&PointAttempt { point, untested, carried, units, trusts_probable_primes })
         };
-        let (mut result, nexts) = match attempt(self.rules.point_units, false) {
+        let mut units = self.rules.point_units;
+        let mut outcome = attempt(units, false);
+        if matches!(&outcome, Err(EvalStop::Refused(refusal)) if refusal.kind == RefusalKind::Work)
+            && let Some(loan) = self.loan(point)?
+        {
+            units = loan;
+            outcome = attempt(units, false);
+        }
+        let (mut result, nexts) = match outcome {
             Err(EvalStop::Refused(_)) if self.is_free(point) => attempt(u64::MAX, false)?,
             Err(EvalStop::Refused(refusal)) => {
                 return Err(EvalStop::Refused(Box::new(canonical_refusal(
@@ -239,7 +288,7 @@ impl<'s> PointEvaluator<'s> {
             && self.scan.goal != Goal::Holds
             && self.rules.answers.answers.has_searches()
         {
-            match attempt(self.rules.point_units, true) {
+            match attempt(units, true) {
                 Ok((PointResult { value: PointValue::Boolean(true), .. }, _)) => {
                     result.value = PointValue::ProbableHit;
                 }
@@ -263,22 +312,52 @@ impl<'s> PointEvaluator<'s> {
 
     /// Returns the result, and the variables of a `with` if they have changed.
     fn attempt(&self, attempt: &PointAttempt<'_>) -> Result<(PointResult, Vec<Carried>), EvalStop> {
+        let mut evaluator = self.attempting_evaluator(attempt);
+        evaluator.read_tables(&self.tables, attempt.point);
+        let outcome = self.run(&mut evaluator, attempt);
+        let Some(turns) = evaluator.enclosed_entry_turns() else { return outcome };
+        // An entry has a fixed precision, and the term itself has none.
+        let may_gain = match &outcome {
+            Ok((result, _)) => {
+                matches!(result.value, PointValue::Unsettled(_))
+                    && turns.min(self.tables.task.positions) <= REPEATED_TURNS_MAX
+            }
+            Err(EvalStop::Refused(refusal)) => missing_sum_index(refusal).is_none(),
+            Err(EvalStop::Cancelled(_)) => false,
+        };
+        match may_gain.then(|| self.run(&mut self.attempting_evaluator(attempt), attempt)) {
+            None => outcome,
+            Some(Err(EvalStop::Refused(refusal))) if missing_sum_index(&refusal).is_none() => outcome,
+            Some(written) => written,
+        }
+    }
+
+    #[inline]
+    fn attempting_evaluator(&self, attempt: &PointAttempt<'_>) -> Evaluator<'_> {
         let has_gate = self.has_gate && attempt.untested != Untested::Nothing;
         let evidence = Evidence::of_point(self.rules.answers.answers, attempt.point, has_gate);
         let mut evaluator = self.evaluator(attempt.point, attempt.units, evidence);
         evaluator.carry(self.constants.len() + attempt.point.len(), attempt.carried);
         evaluator.trust_probable_primes(attempt.trusts_probable_primes);
-        let filter = self.filter(&mut evaluator, attempt)?;
+        evaluator
+    }
+
+    fn run(
+        &self,
+        evaluator: &mut Evaluator<'_>,
+        attempt: &PointAttempt<'_>,
+    ) -> Result<(PointResult, Vec<Carried>), EvalStop> {
+        let filter = self.filter(evaluator, attempt)?;
         let mut nexts = Vec::new();
         let value = if filter.is_false() {
             PointValue::Filtered
         } else {
             if !self.nexts.is_empty() {
                 filter.settled("with")?;
-                nexts = fixed_values(&mut evaluator, &self.nexts)?;
+                nexts = fixed_values(evaluator, &self.nexts)?;
                 evaluator.carry(self.constants.len() + attempt.point.len(), &nexts);
             }
-            self.value(&mut evaluator, filter)?
+            self.value(evaluator, filter)?
         };
         let checksum = evaluator.evidence().point_checksum();
         Ok((PointResult { value, checksum, coverage: evaluator.coverage() }, nexts))

@@ -23,6 +23,9 @@ use crate::{
 /// Takes a value to its second limb, and to its sign.
 const HIGHER_LIMB_SHIFTS: [u32; 3] = [64, 127, 127];
 
+/// No term in [`LaneRequest::terms`] has this value.
+pub const NO_TERM: i128 = i128::MIN;
+
 /// Points are identified by their index among all points of the runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LaneResult {
@@ -54,7 +57,7 @@ pub struct LaneRequest<'a> {
     pub inputs: &'a [&'a [i128]],
     /// So many hits are listed.
     pub hits_wanted: usize,
-    /// A column of zeros. It takes each settled term of a sum, and a 1 for each hit.
+    /// A column that takes each settled term of a sum, and a 1 for each hit. Its other values stay.
     pub terms: Option<&'a mut [i128]>,
     /// Ascending indices. For each, the result shows the first point from there on that has a lane, and the first that
     /// is a hit or has a term. Most points are neither.
@@ -393,7 +396,9 @@ impl<'a> PointBlock<'a, '_> {
         } else {
             memory.for_each_lane(*accepted, Some(frame.deferred), self.lanes, |lane| {
                 let value = limbs.first_chunk().map_or(1, |lowest| two_limbs(lowest, lane));
-                if limbs.iter().skip(2).all(|limb| i128::from(limb.get(lane)) == value >> 127) {
+                if value != NO_TERM
+                    && limbs.iter().skip(2).all(|limb| i128::from(limb.get(lane)) == value >> 127)
+                {
                     terms[self.point(lane) as usize] = value;
                 } else {
                     memory.insert(frame.deferred, lane);

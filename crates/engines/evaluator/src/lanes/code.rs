@@ -10,7 +10,7 @@ use expression::{BinaryOperator, Function, Goal};
 use job::expressions::Coverage;
 
 use super::divisor::WordDivisor;
-use crate::routine::{ChecksumKind, RegisterWidth, SievedCall};
+use crate::routine::{ChecksumKind, EntryPart, RegisterWidth, SievedCall};
 
 /// Vector steps process this many lanes at a time.
 pub(super) const GROUP_LANES: usize = 16;
@@ -205,6 +205,10 @@ pub(super) enum ScalarOperation {
     FibonacciModulo,
     FactorialModulo,
     Call(Function),
+    Recall {
+        read: u16,
+        part: EntryPart,
+    },
 }
 
 /// A loop has its own lanes. It fills them from those of its parent, and returns each point that has left it.

@@ -19,6 +19,7 @@ mod memory;
 mod runner;
 mod scalar;
 mod sieving;
+mod tables;
 mod vector;
 mod wide;
 
@@ -28,7 +29,7 @@ use std::{
 };
 
 pub use self::{
-    block::{LaneRequest, LaneResult, SeenPoint},
+    block::{LaneRequest, LaneResult, NO_TERM, SeenPoint},
     instruction_set::InstructionSet,
 };
 use arithmetic::control::{Cancelled, Control};
@@ -36,6 +37,7 @@ use expression::Goal;
 
 use crate::{
     cache::ScanCache,
+    expression::tables::ScanTables,
     routine::{PointRun, Routine},
 };
 
@@ -102,6 +104,17 @@ impl LaneCode {
         request: LaneRequest<'_>,
         control: &Control,
     ) -> Result<LaneResult, Cancelled> {
+        self.run_reading(runs, request, &ScanTables::default(), control)
+    }
+
+    /// Like [`LaneCode::run_with`], for a routine that may read `tables`.
+    pub(crate) fn run_reading(
+        &self,
+        runs: &[PointRun],
+        request: LaneRequest<'_>,
+        tables: &ScanTables<'_>,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
         let Some(code) = &self.code else {
             let points = runs.iter().map(|run| run.length).sum();
             return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
@@ -111,7 +124,8 @@ impl LaneCode {
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
         let cache = ScanCache::of(control);
         let sieves = sieving::BlockSieves::new(&cache.sieves, code);
-        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, control);
+        let pages = tables::HeldPages::new(tables, runs);
+        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, pages, control);
         let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);
         result

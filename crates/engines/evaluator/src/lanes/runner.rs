@@ -10,12 +10,13 @@
 use arithmetic::control::{Cancelled, Control};
 
 use super::{
-    code::{Column, GROUP_LANES, LaneCall, LaneFrame, LaneLoop, Mask, MaskTest},
+    code::{Column, GROUP_LANES, LaneCall, LaneFrame, LaneLoop, Mask, MaskTest, ScalarOperation},
     instruction_set::InstructionSet,
     kernels::StepCursor,
     memory::LaneMemory,
     scalar::{PackedLanes, ScalarLanes, two_limbs},
     sieving::BlockSieves,
+    tables::HeldPages,
 };
 use crate::expression::MixedEvidence;
 
@@ -31,6 +32,7 @@ pub(super) struct FrameRunner<'a> {
     /// The checksum of the kind `Mixed` for each lane, once it has absorbed a value.
     pub(super) mixed: Vec<Option<MixedEvidence>>,
     pub(super) sieves: BlockSieves<'a>,
+    pages: HeldPages<'a>,
     packed: PackedLanes,
     exhausted_points: usize,
 }
@@ -40,6 +42,7 @@ impl<'a> FrameRunner<'a> {
         memory: LaneMemory<'a>,
         instructions: InstructionSet,
         sieves: BlockSieves<'a>,
+        pages: HeldPages<'a>,
         control: &'a Control,
     ) -> Self {
         Self {
@@ -48,6 +51,7 @@ impl<'a> FrameRunner<'a> {
             control,
             mixed: Vec::new(),
             sieves,
+            pages,
             packed: PackedLanes::default(),
             exhausted_points: 0,
         }
@@ -74,7 +78,12 @@ impl<'a> FrameRunner<'a> {
             };
             let selected = ScalarLanes { memory, mask, deferred: frame.deferred, lanes: cursor.lanes };
             match &frame.calls[call as usize] {
-                LaneCall::Scalar(step) => selected.run(step, &mut self.packed),
+                LaneCall::Scalar(step) => match step.operation {
+                    ScalarOperation::Recall { read, part } => {
+                        self.pages.recall(read.into(), part, step, selected)?
+                    }
+                    _ => selected.run(step, &mut self.packed),
+                },
                 LaneCall::Sieved(step) => {
                     let mask = self.sieves.answer(step, selected);
                     ScalarLanes { mask, ..selected }.run(&step.scalar, &mut self.packed);

@@ -77,6 +77,7 @@ impl ScalarLanes<'_> {
                     store(*lane, (*modulus != 0).then_some(i128::from(*power)));
                 }
             }
+            ScalarOperation::Recall { .. } => unreachable!("the runner reads tables"),
             ScalarOperation::IsSquare => self.map(step, |[value]| Some(i128::from(words::is_square(value)))),
             ScalarOperation::IsPower => {
                 self.map(step, |[n, degree]| words::is_power(n, degree).map(i128::from));
@@ -122,7 +123,15 @@ impl ScalarLanes<'_> {
         self.memory.for_each_lane(self.mask, Some(self.deferred), self.lanes, visit);
     }
 
-    fn limbs<const LIMBS: usize>(&self, columns: &[Column]) -> [ColumnWords<'_>; LIMBS] {
+    /// Returns the first of the lanes that is not before `first`.
+    #[inline]
+    pub(super) fn first_from(self, first: usize) -> Option<usize> {
+        (first..self.lanes).find(|lane| {
+            self.memory.contains(self.mask, *lane) && !self.memory.contains(self.deferred, *lane)
+        })
+    }
+
+    pub(super) fn limbs<const LIMBS: usize>(&self, columns: &[Column]) -> [ColumnWords<'_>; LIMBS] {
         std::array::from_fn(|index| self.memory.column(columns[index]))
     }
 
@@ -136,7 +145,7 @@ impl ScalarLanes<'_> {
 
     /// Returns a function that stores the result of a lane, or defers the lane.
     #[inline]
-    fn store(&self, step: &ScalarStep) -> impl Fn(usize, Option<i128>) {
+    pub(super) fn store(&self, step: &ScalarStep) -> impl Fn(usize, Option<i128>) {
         let fitting = match step.width {
             RegisterWidth::U32 => 0..=u32::MAX.into(),
             RegisterWidth::I64 => i64::MIN.into()..=i64::MAX.into(),

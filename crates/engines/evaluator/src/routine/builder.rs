@@ -95,6 +95,15 @@ impl RoutineBuilder {
         self.lists.last_mut().expect("a list is open").code.push(instruction);
     }
 
+    pub(super) fn extend(&mut self, code: Vec<Instruction>) {
+        self.lists.last_mut().expect("a list is open").code.extend(code);
+    }
+
+    /// Returns the number of open lists.
+    pub(super) fn depth(&self) -> usize {
+        self.lists.len()
+    }
+
     pub(super) fn new_register(&mut self, bounds: IntegerBounds) -> Register {
         let register = Register(u32::try_from(self.registers.len()).expect("the number of steps is limited"));
         self.registers.push(bounds);

@@ -107,6 +107,47 @@ pub enum Operation {
     FactorialModulo,
     /// Defers at least where [`crate::words::call`] returns `None`. Its operands and its target fit 128 bits.
     Call(Function),
+    /// A part of an entry, for the scan's [read](expression::TableRead) with this number. The operands are the key, in 128
+    /// bits, and the index, in 64. Only the CPU gets routines that have it.
+    Recall {
+        read: u16,
+        part: EntryPart,
+    },
+}
+
+/// The [`EntryPart::Coverage`] where a table has no entry.
+pub const NO_ENTRY: i64 = -1;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum EntryPart {
+    /// The events of the scan that its term records, or [`NO_ENTRY`].
+    Coverage,
+    Turns,
+    /// Its value. Defers unless there is one, and it is an integer.
+    Integer,
+}
+
+/// What the routine of a function's table yields as one number.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PackedEntry {
+    pub(crate) value: i128,
+    pub(crate) turns: u64,
+    pub(crate) coverage: Coverage,
+}
+
+impl PackedEntry {
+    pub(super) const TURNS_SHIFT: u32 = 32;
+    pub(super) const VALUE_SHIFT: u32 = 64;
+
+    #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the parts")]
+    pub(crate) fn of(packed: i128) -> Self {
+        let low = packed.cast_unsigned() as u64;
+        Self {
+            value: packed >> Self::VALUE_SHIFT,
+            turns: low >> Self::TURNS_SHIFT,
+            coverage: Coverage(low as u32),
+        }
+    }
 }
 
 impl Routine {

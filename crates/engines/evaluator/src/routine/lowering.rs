@@ -10,11 +10,12 @@ mod gate;
 mod loops;
 mod recurrence;
 mod remainder;
+mod reuse;
 mod values;
 
 use expression::{
     BinaryOperator, Comparison, Expression, Form, Function, Gate, Goal, LogicFormula, NamedHeader,
-    PostfixStep, Scan, split_last_operand,
+    PostfixStep, Scan, TableRead, split_last_operand,
 };
 use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
@@ -53,6 +54,10 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) headers: &'s [NamedHeader<'s>],
     /// The budget of exact arithmetic for one point.
     pub(crate) point_units: u64,
+    /// The terms whose values come from tables.
+    pub(crate) reads: &'s [TableRead<'s>],
+    /// Whether the scan has the terms of a function's table, and yields [packed entries](super::PackedEntry).
+    pub(crate) packs_entries: bool,
 }
 
 impl RoutineSource<'_> {
@@ -115,6 +120,15 @@ struct Lowering<'s> {
     point_units: u64,
     is_in_loop: bool,
     steps: usize,
+    reads: &'s [TableRead<'s>],
+    packs_entries: bool,
+    last_observed: Option<Bounded>,
+    /// Whether exact arithmetic keeps the terms that a loop does not change.
+    keeps_terms: bool,
+    /// Those of the open loops.
+    kept: Vec<reuse::KeptTerm>,
+    /// The kept or read terms that are being lowered.
+    open_terms: Vec<*const [PostfixStep]>,
 }
 
 impl<'s> Lowering<'s> {
@@ -131,11 +145,18 @@ impl<'s> Lowering<'s> {
             point_units: source.point_units,
             is_in_loop: false,
             steps: 0,
+            reads: source.reads,
+            packs_entries: source.packs_entries,
+            last_observed: None,
+            keeps_terms: source.scan.dialect.has_general_rewrites(),
+            kept: Vec::new(),
+            open_terms: Vec::new(),
         }
     }
 
     fn routine(&mut self, source: RoutineSource<'s>, part: RoutinePart) -> Option<Routine> {
         let goal = if part == RoutinePart::Whole { source.scan.goal } else { Goal::Holds };
+        let goal = if source.packs_entries { Goal::Sum } else { goal };
         if matches!(goal, Goal::Product | Goal::Last)
             || (part == RoutinePart::Whole && source.scan.header.recurrence.is_some())
         {
@@ -189,6 +210,7 @@ impl<'s> Lowering<'s> {
             lowering.cover_body(header);
             let is_whole = part == RoutinePart::Whole;
             let value = if is_whole { lowering.expression(body)? } else { Bounded::constant(false) };
+            let value = if lowering.packs_entries { lowering.packed_entry(&value)? } else { value };
             if is_whole && body.is_value() {
                 lowering.observe(&value)?;
             }
@@ -236,6 +258,7 @@ impl<'s> Lowering<'s> {
     fn observe(&mut self, value: &Bounded) -> Option<()> {
         if !self.is_in_loop {
             self.builder.push(Instruction::Observe(value.to_operand()?));
+            self.last_observed = Some(value.clone());
         }
         Some(())
     }
@@ -247,11 +270,14 @@ impl<'s> Lowering<'s> {
         }
     }
 
-    fn term(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
+    fn term(&mut self, mut steps: &[PostfixStep]) -> Option<Bounded> {
         let mut stack: Vec<PendingPolynomial> = Vec::new();
-        for step in steps {
+        while let Some(step) = steps.first() {
+            let shared = self.shared_length(steps);
+            let taken = steps.split_off(..shared.unwrap_or(1))?;
             let mut operand_bits = 0;
             let result = match step {
+                _ if shared.is_some() => self.shared_term(taken)?.into(),
                 PostfixStep::Integer(value) => Bounded::constant(*value).into(),
                 PostfixStep::Number(number) => Bounded::constant(integer_literal(number)?).into(),
                 PostfixStep::Variable(slot) => self.slots.get(slot.0 as usize)?.clone()?.into(),
@@ -448,8 +474,7 @@ impl<'s> Lowering<'s> {
                     lowering.expression(if is_true { then } else { otherwise })
                 })
             }
-            Form::Reduce { reducer, header, body } => self.reduce(*reducer, header, body),
-            Form::Iterate { result, start, condition, next } => self.iterate(*result, start, condition, next),
+            Form::Reduce { .. } | Form::Iterate { .. } => self.any_loop(form),
             Form::Remainder { dividend, divisor } => self.remainder(dividend, divisor),
             Form::Limit(_) | Form::Hypergeometric { .. } => None,
         }

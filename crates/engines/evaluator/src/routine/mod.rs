@@ -15,11 +15,14 @@ mod lowering;
 mod points;
 mod polynomial;
 
-pub(crate) use self::lowering::RoutineSource;
 pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
     checksum::{ChecksumKind, FOLD_FACTORS, FoldedChecksum, STATE_FACTOR, STATE_SHIFT, STATE_START},
-    code::{FACTORIAL_ARGUMENT_MAX, Instruction, Operand, Operation, Register, Routine, RoutineGate},
+    code::{
+        EntryPart, FACTORIAL_ARGUMENT_MAX, Instruction, NO_ENTRY, Operand, Operation, Register, Routine,
+        RoutineGate,
+    },
     linear::{LinearArgument, Progression, SievedCall},
     points::{PointRun, PointTotals},
 };
+pub(crate) use self::{code::PackedEntry, lowering::RoutineSource};

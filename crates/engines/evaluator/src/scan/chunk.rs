@@ -24,7 +24,7 @@ pub(super) struct ChunkScanner<'s> {
 impl ChunkScanner<'_> {
     /// The runs have at most as many points together as the tiers take.
     pub(super) fn scan(self, runs: &[PointRun]) -> Result<ScanPart, Cancelled> {
-        let settled = self.tiers.settle(runs, self.inputs, self.listed_max, self.control)?;
+        let settled = self.tiers.settle(runs, self.inputs, self.listed_max, self.evaluator)?;
         let mut part = ScanPart::default();
         let mut hits = settled.first_hits;
         let mut points = PointCursor::new(runs);

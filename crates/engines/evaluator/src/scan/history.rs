@@ -11,7 +11,10 @@ use super::{
     part::ScanPart,
     scanner::{BlockScanner, ScanTuning},
 };
-use crate::expression::{AnswerRules, EvalStop, history, point::PointRules, range_checksum};
+use crate::{
+    comparison::ComparedEvaluator,
+    expression::{AnswerRules, EvalStop, history, point::PointRules, range_checksum},
+};
 
 /// Answers with the first value at which the body is false or refused, or else the first at which it is unsettled. An
 /// empty range is true.
@@ -40,8 +43,8 @@ pub fn answer_range<A: Accelerator>(
         let positions = 0..=last.abs_diff(first);
         let point_rules =
             PointRules { answers: rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured: &[], control };
-        let scanner = match BlockScanner::new(&scan, positions.clone(), point_rules, None) {
-            Ok(scanner) => scanner,
+        let scanner = match ComparedEvaluator::new(&scan, point_rules, None) {
+            Ok(evaluator) => BlockScanner::new(&scan, positions.clone(), point_rules, evaluator),
             Err(EvalStop::Refused(refusal)) => {
                 return Ok(RangeAnswer::Refused { value: first, refusal: *refusal });
             }

@@ -259,7 +259,7 @@ impl<'a> Search<'a, '_> {
     fn chunk(&self, runs: &[PointRun], untested: Untested) -> Result<ChunkResult, Cancelled> {
         let mut checksum = 0;
         let open = if untested == Untested::Filter {
-            let settled = self.stage.tiers(runs).settle(runs, &[], 0, self.control)?;
+            let settled = self.stage.tiers(runs).settle(runs, &[], 0, &self.stage.evaluator)?;
             checksum = settled.totals.checksum;
             settled.set_aside
         } else {

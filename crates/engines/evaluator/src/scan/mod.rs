@@ -13,6 +13,7 @@ mod running;
 mod scanner;
 mod split;
 mod stage;
+mod tables;
 mod terms;
 mod tiers;
 mod walk;
@@ -20,7 +21,7 @@ mod wrapped;
 
 use std::{borrow::Cow, ops::RangeInclusive, sync::Arc};
 
-use expression::Scan;
+use expression::{Scan, Table};
 use job::expressions::{
     BlockEnd, CarriedValue, ComparedPlace, Difference, Refusal, RefusalKind, ScanTask, ScannedBlock, Words,
 };
@@ -38,6 +39,7 @@ use self::{
     part::ScanPart,
     scanner::{BlockScanner, ScanTuning, report_progress},
     stage::{Stage, StageRules},
+    tables::{TableSources, tables_of},
     walk::PointWalk,
 };
 use crate::{
@@ -293,6 +295,7 @@ struct FastPass<'t> {
     task: &'t ScanTask,
     /// `None` if no plan has such a task.
     scan: Option<(Cow<'t, Scan>, ScanFilters)>,
+    tables: Vec<Table>,
     comparison: Option<Arc<Comparison>>,
     control: &'t Control,
 }
@@ -306,7 +309,11 @@ impl<'t> FastPass<'t> {
             (scan, filters)
         });
         let comparison = choice.and_then(|choice| Comparison::new(task, choice, control));
-        Self { task, scan, comparison, control }
+        let tables = scan.as_ref().map_or_else(Vec::new, |(scan, filters)| {
+            let sums = scan.running.iter().flat_map(|running| &running.sums).map(|sum| &sum.terms);
+            tables_of([&**scan].into_iter().chain(sums).chain(filters.variants()))
+        });
+        Self { task, scan, tables, comparison, control }
     }
 
     /// A difference stops the scanner as a cancellation does. This tells them apart.
@@ -375,12 +382,16 @@ impl<'s> TaskScanner<'s> {
             })));
         };
         let rules = point_rules(task, scan, control);
+        let mut evaluator = ComparedEvaluator::new(scan, rules, comparison)?;
+        let tables =
+            TableSources { task, tables: &pass.tables, evaluator: &evaluator, uses_routines }.for_scan(scan);
+        evaluator.share(tables);
         if !scan.is_ordered() {
-            let scanner = Box::new(BlockScanner::new(scan, positions, rules, comparison)?);
+            let scanner = Box::new(BlockScanner::new(scan, positions, rules, evaluator));
             return Ok(Self::Pointwise { scanner, tuning: Box::new(ScanTuning::new(uses_routines)) });
         }
         let stage_rules = StageRules { uses_routines, point_units: rules.point_units, control };
-        let stage = Stage::new(scan, ComparedEvaluator::new(scan, rules, comparison)?, stage_rules);
+        let stage = Stage::new(scan, evaluator, stage_rules);
         let scanner = Box::new(OrderedScanner::new(task, stage, filters));
         // A repeated comparison must not depend on the clock, which lets chunks grow.
         let is_repeated = comparison.is_some_and(|comparison| comparison.is_repeated());

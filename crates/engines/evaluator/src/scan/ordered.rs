@@ -94,6 +94,11 @@ struct FractionChunk {
 }
 
 impl ScanFilters {
+    /// Returns the variants that may read other tables than their scan.
+    pub(super) fn variants(&self) -> impl Iterator<Item = &Scan> {
+        self.own.iter().chain(&self.dividing_by_sums)
+    }
+
     pub(super) fn of(scan: &Scan) -> Self {
         let sums = scan.running.iter().flat_map(|running| &running.sums);
         let has_totals = !scan.has_fractions && scan.goal != Goal::Product;
@@ -495,7 +500,7 @@ impl<'s> OrderedScanner<'s> {
         let mut integers = None;
         if goal == Goal::Sum && untested == Untested::Filter && self.scan.header.filter.is_none() {
             // Routines settle the terms that happen to be integers.
-            let settled = whole.tiers(runs).settle(runs, &[], 0, whole.rules.control)?;
+            let settled = whole.tiers(runs).settle(runs, &[], 0, &whole.evaluator)?;
             passing.points = settled.set_aside.into_iter().map(|index| (index, Untested::Nothing)).collect();
             passing.totals.coverage = settled.totals.coverage;
             integers = settled.totals.value;

@@ -29,7 +29,7 @@ const INTEGER_RUN_TERMS: u32 = 1 << 18;
 const FRACTION_RUN_TERMS: u32 = 1 << 12;
 /// A sum of fractions stays exact up to this size times the factor of work. The budget of a point covers no longer one
 /// that is summed anew.
-const EXACT_SUM_BITS: u64 = 1 << 17;
+pub(super) const EXACT_SUM_BITS: u64 = 1 << 17;
 /// Replaces that size if the points are so few that each has a larger budget.
 const FEW_POINTS_EXACT_BITS: u64 = 1 << 21;
 const FEW_POINTS_MAX: u128 = 100;
@@ -214,7 +214,7 @@ impl SumTerms<'_> {
     fn total(&self, run: &PointRun) -> Result<Carried, Cancelled> {
         let runs = std::slice::from_ref(run);
         let stage = &self.stage.whole;
-        let settled = stage.tiers(runs).settle(runs, &[], 0, stage.rules.control)?;
+        let settled = stage.tiers(runs).settle(runs, &[], 0, &stage.evaluator)?;
         let mut total =
             Ok(Rational::from(settled.totals.value.unwrap_or_default() + settled.totals.hits).into());
         let mut cursor = PointCursor::new(runs);
@@ -238,7 +238,7 @@ impl SumTerms<'_> {
         if let Some(own) = self.runs(&run.outer, &values, run.length).next() {
             let runs = &[own];
             let stage = &self.stage.whole;
-            let settled = stage.tiers(runs).terms(runs, &mut terms, stage.rules.control)?;
+            let settled = stage.tiers(runs).terms(runs, &mut terms, &stage.evaluator)?;
             total = (settled.totals.value.unwrap_or_default() + settled.totals.hits).to_i128();
             let mut cursor = PointCursor::new(runs);
             for index in settled.set_aside {

@@ -4,10 +4,7 @@
 use std::{
     collections::VecDeque,
     ops::RangeInclusive,
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::atomic::{AtomicUsize, Ordering},
     time::{Duration, Instant},
 };
 
@@ -30,11 +27,8 @@ use super::{
     wrapped::WrappedRows,
 };
 use crate::{
-    comparison::{ComparedEvaluator, Comparison},
-    expression::{
-        EvalStop,
-        point::{PointRules, Untested},
-    },
+    comparison::ComparedEvaluator,
+    expression::point::{PointRules, Untested},
     routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
 
@@ -161,14 +155,13 @@ impl<'s> BlockScanner<'s> {
         scan: &'s Scan,
         positions: RangeInclusive<u128>,
         point_rules: PointRules<'s>,
-        comparison: Option<&Arc<Comparison>>,
-    ) -> Result<Self, EvalStop> {
-        let evaluator = ComparedEvaluator::new(scan, point_rules, comparison)?;
+        evaluator: ComparedEvaluator<'s>,
+    ) -> Self {
         let PointRules { answers: rules, point_units, control, .. } = point_rules;
         let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
         let headers = if rules.answers.has_coverage() { scan.headers() } else { Vec::new() };
         let uses_gate = rules.answers.has_searches();
-        Ok(Self { scan, evaluator, checksum, uses_gate, headers, point_units, positions, control })
+        Self { scan, evaluator, checksum, uses_gate, headers, point_units, positions, control }
     }
 
     pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {
@@ -273,6 +266,8 @@ impl<'s> BlockScanner<'s> {
             uses_gate: self.uses_gate,
             headers: &self.headers,
             point_units: self.point_units,
+            reads: &self.evaluator.tables().reads,
+            packs_entries: false,
         };
         RoutineTiers::of(source, self.evaluator.subject())
     }
@@ -434,7 +429,7 @@ impl<'s> BlockScanner<'s> {
             };
             let taken = walk.take(BatchShape { run_length, runs: 1, points: run_length.into() }, &[])?;
             if let (Some(tiers), [run]) = (tiers, &taken[..]) {
-                return tiers.run_each(run, self.control);
+                return tiers.run_each(run, &self.evaluator);
             }
         }
         Ok(())

@@ -6,7 +6,7 @@ use std::{
 };
 
 use arithmetic::control::{Cancelled, Control};
-use expression::Scan;
+use expression::{Scan, TableKind};
 use job::expressions::Coverage;
 
 use super::{
@@ -97,6 +97,8 @@ impl<'s> Stage<'s> {
                 uses_gate: true,
                 headers: &self.scan.headers(),
                 point_units: self.rules.point_units,
+                reads: &self.evaluator.tables().reads,
+                packs_entries: self.evaluator.tables().task.own == Some(TableKind::Function),
             };
             let tiers = RoutineTiers::of(source, self.evaluator.subject());
             *prepared = PreparedTiers { sides, tiers: Arc::new(tiers) };
@@ -106,8 +108,7 @@ impl<'s> Stage<'s> {
 
     /// Evaluates a [filter alone](Scan::filter_alone).
     fn passing(&self, runs: &[PointRun]) -> Result<PassingPoints, Cancelled> {
-        let control = self.rules.control;
-        let settled = self.tiers(runs).settle(runs, &[], usize::MAX, control)?;
+        let settled = self.tiers(runs).settle(runs, &[], usize::MAX, &self.evaluator)?;
         let mut totals = settled.totals;
         let mut points: Vec<_> =
             settled.first_hits.into_iter().map(|index| (index, Untested::Nothing)).collect();
@@ -140,7 +141,7 @@ impl<'s> Stage<'s> {
         let zeros = vec![0; runs.iter().map(|run| run.length as usize).sum()];
         let inputs =
             vec![zeros.as_slice(); self.scan.running.as_ref().map_or(0, |running| running.sums.len())];
-        let settled = self.tiers(runs).settle(runs, &inputs, hits_wanted, self.rules.control)?;
+        let settled = self.tiers(runs).settle(runs, &inputs, hits_wanted, &self.evaluator)?;
         let points = settled.set_aside.into_iter().map(|index| (index, Untested::Filter)).collect();
         Ok(PassingPoints { points, totals: settled.totals, first_hits: settled.first_hits })
     }

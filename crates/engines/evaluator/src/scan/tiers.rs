@@ -8,10 +8,11 @@ use std::{
     },
 };
 
-use arithmetic::control::{Cancelled, Control};
+use arithmetic::control::Cancelled;
 
 use crate::{
     comparison::Subject,
+    expression::point::PointEvaluator,
     lanes::{LaneCode, LaneRequest, LaneResult},
     routine::{PointRun, Routine, RoutineSource},
 };
@@ -22,9 +23,9 @@ const WIDE_SHARE_MAX: u64 = 4;
 /// The routines for some bounds of the variables, the narrow one first.
 #[derive(Debug, Default)]
 pub(super) struct RoutineTiers {
-    /// Empty if no routine can express the body.
+    /// Those for an accelerator, which read no table. Empty if no routine can express the body.
     pub(super) routines: Vec<Routine>,
-    /// Those routines, or else the routines of the filter alone.
+    /// Those for the CPU, or else the routines of the filter alone.
     lanes: Vec<LaneCode>,
     /// The index of the routine that the CPU tries first.
     first: AtomicUsize,
@@ -36,6 +37,11 @@ impl RoutineTiers {
         let routines = source.routines();
         let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
         let lanes = routines.iter().chain(&filters).map(LaneCode::new).collect();
+        let routines = if source.reads.is_empty() {
+            routines
+        } else {
+            RoutineSource { reads: &[], ..source }.routines()
+        };
         Self { routines, lanes, first: AtomicUsize::new(0), subject }
     }
 
@@ -50,9 +56,9 @@ impl RoutineTiers {
         runs: &[PointRun],
         inputs: &[&[i128]],
         hits_wanted: usize,
-        control: &Control,
+        evaluator: &PointEvaluator<'_>,
     ) -> Result<LaneResult, Cancelled> {
-        self.run(runs, LaneRequest { inputs, hits_wanted, ..LaneRequest::default() }, control)
+        self.run(runs, LaneRequest { inputs, hits_wanted, ..LaneRequest::default() }, evaluator)
     }
 
     /// Like [`RoutineTiers::settle`] for a sum or a count, and gives the term of each point. That is 0 if the point is
@@ -61,19 +67,29 @@ impl RoutineTiers {
         &self,
         runs: &[PointRun],
         terms: &mut Vec<i128>,
-        control: &Control,
+        evaluator: &PointEvaluator<'_>,
     ) -> Result<LaneResult, Cancelled> {
         terms.clear();
         terms.resize(point_count(runs) as usize, 0);
-        self.run(runs, LaneRequest { terms: Some(terms), ..LaneRequest::default() }, control)
+        self.overwrite_terms(runs, terms, evaluator)
+    }
+
+    /// Like [`RoutineTiers::terms`], but leaves the value of a point without a term as it is.
+    pub(super) fn overwrite_terms(
+        &self,
+        runs: &[PointRun],
+        terms: &mut [i128],
+        evaluator: &PointEvaluator<'_>,
+    ) -> Result<LaneResult, Cancelled> {
+        self.run(runs, LaneRequest { terms: Some(terms), ..LaneRequest::default() }, evaluator)
     }
 
     /// Runs each routine on all of `run`, only to compare it with the reference.
-    pub(super) fn run_each(&self, run: &PointRun, control: &Control) -> Result<(), Cancelled> {
+    pub(super) fn run_each(&self, run: &PointRun, evaluator: &PointEvaluator<'_>) -> Result<(), Cancelled> {
         let runs = std::slice::from_ref(run);
         self.lanes
             .iter()
-            .try_for_each(|code| self.run_lanes(code, runs, LaneRequest::default(), control).map(drop))
+            .try_for_each(|code| self.run_lanes(code, runs, LaneRequest::default(), evaluator).map(drop))
     }
 
     fn run_lanes(
@@ -81,11 +97,11 @@ impl RoutineTiers {
         code: &LaneCode,
         runs: &[PointRun],
         request: LaneRequest<'_>,
-        control: &Control,
+        evaluator: &PointEvaluator<'_>,
     ) -> Result<LaneResult, Cancelled> {
         match &self.subject {
-            Some(subject) => subject.run_lanes(code, runs, request),
-            None => code.run_with(runs, request, control),
+            Some(subject) => subject.run_lanes(code, runs, request, evaluator.tables()),
+            None => code.run_reading(runs, request, evaluator.tables(), evaluator.control()),
         }
     }
 
@@ -93,7 +109,7 @@ impl RoutineTiers {
         &self,
         runs: &[PointRun],
         mut request: LaneRequest<'_>,
-        control: &Control,
+        evaluator: &PointEvaluator<'_>,
     ) -> Result<LaneResult, Cancelled> {
         let points = point_count(runs);
         let mut tiers = self.lanes.iter().enumerate().skip(self.first.load(Ordering::Relaxed));
@@ -101,7 +117,7 @@ impl RoutineTiers {
             return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
         };
         let terms = request.terms.as_deref_mut();
-        let mut result = self.run_lanes(first, runs, LaneRequest { terms, ..request }, control)?;
+        let mut result = self.run_lanes(first, runs, LaneRequest { terms, ..request }, evaluator)?;
         for (tier, code) in tiers {
             let open = std::mem::take(&mut result.set_aside);
             if open.is_empty() {
@@ -110,14 +126,17 @@ impl RoutineTiers {
             let inputs: Vec<Vec<i128>> = (request.inputs.iter())
                 .map(|column| open.iter().map(|index| column[*index as usize]).collect())
                 .collect();
-            let mut terms = request.terms.as_ref().map(|_| vec![0; open.len()]);
+            let mut terms = request
+                .terms
+                .as_ref()
+                .map(|all| open.iter().map(|index| all[*index as usize]).collect::<Vec<_>>());
             let again = LaneRequest {
                 inputs: &inputs.iter().map(Vec::as_slice).collect::<Vec<_>>(),
                 hits_wanted: request.hits_wanted,
                 terms: terms.as_deref_mut(),
                 watched: &[],
             };
-            let wide = self.run_lanes(code, &selected(runs, &open), again, control)?;
+            let wide = self.run_lanes(code, &selected(runs, &open), again, evaluator)?;
             if (open.len() - wide.set_aside.len()) as u64 * WIDE_SHARE_MAX > u64::from(result.evaluated) {
                 self.first.store(tier, Ordering::Relaxed);
             }

@@ -33,9 +33,9 @@ pub use self::{
     roots::is_power,
     sieve::{SIEVE_END, sieve_again},
     units::{
-        IS_SQUARE_UNITS, LISTED_VALUE_UNITS, MODULAR_STEP_UNITS, STEP_UNITS, TURN_UNITS, WIDE_BITS_MAX,
-        WIDE_STEP_UNITS, call_units, factorial_modulo_units, fibonacci_modulo_units, is_power_units,
-        is_prime_units,
+        IS_SQUARE_UNITS, LISTED_VALUE_UNITS, MODULAR_STEP_UNITS, STEP_UNITS, TABLE_READ_UNITS_MAX,
+        TURN_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS, call_units, factorial_modulo_units,
+        fibonacci_modulo_units, is_power_units, is_prime_units,
     },
 };
 pub(crate) use self::{

@@ -29,7 +29,7 @@ const STEPS_MAX: usize = 4096;
 /// A table for each row pays only if rows have about this many points.
 const ROW_POINTS_MIN: u128 = 1 << 9;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Table {
     pub kind: TableKind,
     /// Has the term at each index. Its constants are the first ones of the whole scan, and its variables are the key and
@@ -44,7 +44,7 @@ pub enum TableKind {
     /// A loop as a function of one integer.
     Function,
     /// A reducer over each prefix of its range. The index is the number of values, and the key ends with the first value.
-    /// The last variable of the terms is that of the reducer.
+    /// The last variable of the terms is that of the reducer, and the condition of an `all` is negated.
     Prefixes(Reducer),
 }
 
@@ -163,6 +163,28 @@ impl Scan {
 }
 
 impl Table {
+    /// Returns whether both have the same entries, and number their headers alike.
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        let [one, two] = [&self.terms, &other.terms];
+        // The constants may be too long to compare, and are those of one scan.
+        (self.kind, one.constants.len(), &one.header, &one.body)
+            == (other.kind, two.constants.len(), &two.header, &two.body)
+            && one.headers().len() == two.headers().len()
+    }
+
+    /// Returns the point of the terms that gives the entry at `index`. For prefixes, it is that of the last term.
+    #[must_use]
+    pub fn point(&self, key: &[i128], index: u64) -> Option<Vec<i128>> {
+        let mut point = key.to_vec();
+        let last = match self.kind {
+            TableKind::Prefixes(_) => point.pop()?.checked_add(i128::from(index) - 1)?,
+            TableKind::Constant | TableKind::Function => index.into(),
+        };
+        point.push(last);
+        Some(point)
+    }
+
     /// Returns whether the entries of these prefixes are integers that hardly grow.
     fn has_short_values(&self) -> bool {
         let Scan { constants, header, body, dialect, .. } = &self.terms;
@@ -180,6 +202,15 @@ impl TableRead<'_> {
     #[must_use]
     pub fn as_loop(&self) -> Option<&Form> {
         as_loop(self.steps)
+    }
+
+    /// Returns the range of a reducer that reads its prefixes, as [`Values::range`] does.
+    #[must_use]
+    pub fn prefix_range(&self) -> Option<(&Expression, &Expression, bool)> {
+        match (self.table.kind, self.as_loop()?) {
+            (TableKind::Prefixes(_), Form::Reduce { header, .. }) => header.variables[0].values.range(),
+            _ => None,
+        }
     }
 
     /// Returns each header of the term, and its copy among the terms of the table.
@@ -264,7 +295,8 @@ impl<'s> TableSearch<'s> {
                 return;
             }
         };
-        let mut inner = Context { constants: context.constants.min(captured), ..context.with_scope(captured) };
+        let mut inner =
+            Context { constants: context.constants.min(captured), ..context.with_scope(captured) };
         for value in values {
             self.visit(value.steps(), context);
             inner.slots.push(match context.change_of(&self.uses.of([value], scope)) {
@@ -278,7 +310,10 @@ impl<'s> TableSearch<'s> {
 
 fn may_repeat_values(step: &PostfixStep) -> bool {
     use BinaryOperator as B;
-    matches!(step, PostfixStep::Call(_) | PostfixStep::Form(_) | PostfixStep::Binary(B::FloorDivide | B::Modulo))
+    matches!(
+        step,
+        PostfixStep::Call(_) | PostfixStep::Form(_) | PostfixStep::Binary(B::FloorDivide | B::Modulo)
+    )
 }
 
 /// Makes the reads of terms that have the same context.
@@ -319,7 +354,8 @@ impl ReadMaker<'_> {
             return Some(self.whole(steps, None));
         }
         self.prefixes(steps).or_else(|| {
-            let changing: Vec<_> = used.iter().filter(|slot| self.context.slots[**slot] > Change::Never).collect();
+            let changing: Vec<_> =
+                used.iter().filter(|slot| self.context.slots[**slot] > Change::Never).collect();
             let [&argument] = changing[..] else { return None };
             (self.context.slots[argument] == Change::Recurring).then(|| self.whole(steps, Some(argument)))
         })
@@ -329,7 +365,8 @@ impl ReadMaker<'_> {
     fn whole<'s>(&mut self, steps: &'s [PostfixStep], argument: Option<usize>) -> TableRead<'s> {
         let Context { slots, constants } = self.context;
         let used = self.used_slots(steps);
-        let key: Vec<usize> = used.range(constants..).copied().filter(|slot| Some(*slot) != argument).collect();
+        let key: Vec<usize> =
+            used.range(constants..).copied().filter(|slot| Some(*slot) != argument).collect();
         let value = |slot: usize| match key.iter().chain(&argument).position(|known| *known == slot) {
             Some(index) => Expression::of_term(vec![PostfixStep::Variable(to_slot(constants + index))]),
             None => Expression::of_integer(0),
@@ -369,7 +406,11 @@ impl ReadMaker<'_> {
         let key: Vec<_> =
             (self.context.constants..scope).map(|slot| used.contains(&slot).then(|| to_slot(slot))).collect();
         let header = Header { variables: unnamed_variables(key.len() + 1), ..header.clone() };
-        let table = self.table(TableKind::Prefixes(*reducer), header, body.clone());
+        let mut body = body.clone();
+        if *reducer == Reducer::All {
+            body.formulas.push(LogicFormula::Not(u32::try_from(body.formulas.len() - 1).ok()?));
+        }
+        let table = self.table(TableKind::Prefixes(*reducer), header, body);
         Some(TableRead { steps, table, key, argument: None })
     }
 
@@ -383,7 +424,10 @@ impl ReadMaker<'_> {
 }
 
 fn unnamed_variables(count: usize) -> Vec<RangeVariable> {
-    vec![RangeVariable { name: String::new(), values: Values::Open { first: literal(-1) }, guard: None }; count]
+    vec![
+        RangeVariable { name: String::new(), values: Values::Open { first: literal(-1) }, guard: None };
+        count
+    ]
 }
 
 fn to_slot(index: usize) -> Slot {

@@ -2,7 +2,8 @@
 
 use arithmetic::control::Cancelled;
 use expression::{Goal, RunningSum};
-use job::expressions::{Message, Refusal, RefusalKind, Words};
+use job::expressions::{Coverage, Message, Refusal, RefusalKind, Words};
+use wire::limits::WORK_UNITS_MAX;
 
 use super::{Carried, PointAttempt, PointEvaluator, PointValue, Untested, fixed_values};
 use crate::expression::{evaluator::Evaluator, evidence::Evidence, fixed::FixedValue, work::EvalStop};
@@ -30,6 +31,9 @@ pub(crate) struct PointTrial {
     pub(crate) spent_units: u64,
     /// Whether every number was an integer of 128 bits.
     pub(crate) has_only_words: bool,
+    pub(crate) coverage: Coverage,
+    /// Those of its last loop.
+    pub(crate) turns: u64,
 }
 
 /// Returns the value of the running sum `index` while its terms are not added up. A point that reads the sum ends with
@@ -71,6 +75,26 @@ impl PointEvaluator<'_> {
         self.trial_with(Evidence::Ignored, point, &mut Vec::new(), units)
     }
 
+    /// Like [`Self::trial`] for a term of a table, which has no checksum.
+    pub(crate) fn term(
+        &self,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        self.trial_with(Evidence::Ignored, point, carried, units)
+    }
+
+    /// Returns the starts of a `with` among the terms of a table, unless they are refused. They may read its key.
+    pub(crate) fn starts_at(&self, point: &[i128]) -> Result<Option<Vec<Carried>>, Cancelled> {
+        let units = self.rules.answers.budget_units(WORK_UNITS_MAX);
+        match fixed_values(&mut self.evaluator(point, units, Evidence::Ignored), &self.starts) {
+            Ok(starts) => Ok(Some(starts)),
+            Err(EvalStop::Refused(_)) => Ok(None),
+            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+        }
+    }
+
     fn trial_with(
         &self,
         evidence: Evidence,
@@ -79,6 +103,16 @@ impl PointEvaluator<'_> {
         units: u64,
     ) -> Result<PointTrial, Cancelled> {
         let mut evaluator = self.evaluator(point, units, evidence);
+        evaluator.read_tables(&self.tables, point);
+        self.trial_of(evaluator, point, carried)
+    }
+
+    pub(super) fn trial_of(
+        &self,
+        mut evaluator: Evaluator<'_>,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+    ) -> Result<PointTrial, Cancelled> {
         let value = match self.tried_value(&mut evaluator, point, carried) {
             Ok(value) => Ok(value),
             Err(EvalStop::Refused(refusal)) => Err(*refusal),
@@ -88,6 +122,8 @@ impl PointEvaluator<'_> {
             value,
             spent_units: evaluator.spent_units(),
             has_only_words: evaluator.has_only_words(),
+            coverage: evaluator.coverage(),
+            turns: evaluator.last_turns(),
         })
     }
 

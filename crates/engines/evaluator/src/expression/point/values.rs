@@ -48,6 +48,16 @@ impl Iterator for VariableValues {
 }
 
 impl VariableValues {
+    /// Returns the value with `offset` others before it.
+    pub(super) fn at(&self, offset: u64) -> Option<i128> {
+        match self {
+            Self::Range(values) => {
+                values.start().checked_add(offset.into()).filter(|value| values.contains(value))
+            }
+            Self::Listed(values) => values.as_slice().get(usize::try_from(offset).ok()?).copied(),
+        }
+    }
+
     /// Returns the number of values that are left, or `u64::MAX` if there are more.
     #[inline]
     pub(crate) fn remaining(&self) -> u64 {

@@ -151,6 +151,9 @@ impl StepEmitter<'_> {
             Operation::FactorialModulo => {
                 self.scalar(ScalarOperation::FactorialModulo, &operands, result.bounds)
             }
+            Operation::Recall { read, part } => {
+                self.scalar(ScalarOperation::Recall { read, part }, &operands, result.bounds)
+            }
             Operation::Narrow => self.narrow(&operands[0], result),
             Operation::Negate => {
                 operands.insert(0, self.constant_number(&Integer::ZERO));

@@ -1,0 +1,242 @@
+//! Lets the points of a scan read its [tables](Table).
+//!
+//! An entry has the value, the turns and the coverage of its term. So a point has the same result and the same checksum
+//! whether it reads the entry or evaluates the term, as a card does. Where a table has no entry, the term is evaluated as
+//! it is written. Which entries a table has follows from the statement and the point alone.
+
+use std::{fmt::Debug, ops::Range, sync::Arc};
+
+use arithmetic::control::Cancelled;
+use expression::{Scan, Table, TableKind, TableRead};
+use job::expressions::{Coverage, HeaderCoverage};
+
+use super::fixed::FixedValue;
+use crate::routine::{EntryPart, NO_ENTRY};
+
+/// Computes the pages of one table, or finds them in the worker's memo.
+pub(crate) trait TableSource: Debug + Send + Sync {
+    fn table(&self) -> &Table;
+
+    /// Returns a page that covers `index`, for a point of this [scale](ScanTables::scale).
+    fn page(&self, key: &[i128], index: u64, scale: u64) -> Result<Arc<Page>, Cancelled>;
+}
+
+/// The tables of a task, and what else its scans have in common.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct TaskTables<'s> {
+    pub(crate) sources: Vec<Arc<dyn TableSource + 's>>,
+    /// The number of the statement's positions. It is 0 for the terms of a table.
+    pub(crate) positions: u64,
+    /// The kind of table whose terms the scan has.
+    pub(crate) own: Option<TableKind>,
+}
+
+/// The reads of one scan.
+#[derive(Debug, Default)]
+pub(crate) struct ScanTables<'s> {
+    pub(crate) reads: Vec<TableRead<'s>>,
+    /// One for each read.
+    bindings: Vec<ReadBinding>,
+    pub(crate) task: TaskTables<'s>,
+}
+
+#[derive(Debug)]
+struct ReadBinding {
+    source: usize,
+    /// Each event of the table's terms, and the same event of the scan.
+    events: Vec<(Coverage, Coverage)>,
+}
+
+/// Consecutive entries. A truth is 1 or 0.
+#[derive(Debug)]
+pub(crate) struct Page {
+    pub(crate) indices: Range<u64>,
+    pub(crate) values: PageValues,
+    pub(crate) coverage: Changes<Coverage>,
+    /// `None` if each entry has as many turns as its index says.
+    pub(crate) turns: Option<Changes<u64>>,
+}
+
+#[derive(Debug)]
+pub(crate) enum PageValues {
+    Words(Vec<i64>),
+    General(Changes<Option<FixedValue>>),
+}
+
+/// The values at consecutive indices, each with the index from which on it holds.
+#[derive(Debug)]
+pub(crate) struct Changes<T>(pub(crate) Vec<(u64, T)>);
+
+impl<T: Clone + PartialEq> Changes<T> {
+    pub(crate) fn none() -> Self {
+        Self(Vec::new())
+    }
+
+    pub(crate) fn constant(value: T) -> Self {
+        Self(vec![(0, value)])
+    }
+
+    /// Returns whether the value is a change.
+    pub(crate) fn push(&mut self, index: u64, value: &T) -> bool {
+        let is_change = self.0.last().is_none_or(|(_, last)| last != value);
+        if is_change {
+            self.0.push((index, value.clone()));
+        }
+        is_change
+    }
+
+    #[inline]
+    pub(crate) fn at(&self, index: u64) -> &T {
+        &self.0[self.0.partition_point(|(first, _)| *first <= index) - 1].1
+    }
+
+    /// Returns those of `indices` that no change separates from `index`.
+    fn around(&self, index: u64, indices: &Range<u64>) -> Range<u64> {
+        let next = self.0.partition_point(|(first, _)| *first <= index);
+        self.0[next - 1].0.max(indices.start)
+            ..self.0.get(next).map_or(indices.end, |(end, _)| indices.end.min(*end))
+    }
+
+    fn bytes(&self) -> usize {
+        self.0.capacity() * size_of::<(u64, T)>()
+    }
+}
+
+impl PageValues {
+    /// Chooses the smaller form for the values at `indices`.
+    pub(crate) fn of(changes: Changes<Option<FixedValue>>, indices: &Range<u64>) -> Self {
+        let word = |index| changes.at(index).as_ref()?.word().and_then(|word| i64::try_from(word).ok());
+        let is_dense = changes.bytes() as u64 >= (indices.end - indices.start) * size_of::<i64>() as u64;
+        let words = is_dense.then(|| indices.clone().map(word).collect()).flatten();
+        words.map_or(Self::General(changes), Self::Words)
+    }
+}
+
+impl Page {
+    /// Returns a page whose entries are all the same.
+    pub(crate) fn uniform(
+        indices: Range<u64>,
+        value: Option<FixedValue>,
+        coverage: Coverage,
+        turns: u64,
+    ) -> Self {
+        Self {
+            indices,
+            values: PageValues::General(Changes::constant(value)),
+            coverage: Changes::constant(coverage),
+            turns: Some(Changes::constant(turns)),
+        }
+    }
+
+    pub(crate) fn without_entries(indices: Range<u64>) -> Self {
+        Self::uniform(indices, None, Coverage::default(), 0)
+    }
+
+    /// Applies `read` to the value at `index`, if there is one.
+    #[inline]
+    pub(crate) fn with_value<T>(&self, index: u64, read: impl FnOnce(&FixedValue) -> T) -> Option<T> {
+        match &self.values {
+            PageValues::Words(words) => {
+                let word = words[usize::try_from(index - self.indices.start).ok()?];
+                Some(read(&FixedValue::Word(word.into())))
+            }
+            PageValues::General(changes) => changes.at(index).as_ref().map(read),
+        }
+    }
+
+    pub(crate) fn value(&self, index: u64) -> Option<FixedValue> {
+        self.with_value(index, FixedValue::clone)
+    }
+
+    #[inline]
+    pub(crate) fn turns(&self, index: u64) -> u64 {
+        self.turns.as_ref().map_or(index, |turns| *turns.at(index))
+    }
+
+    /// Returns indices around `index` whose entries have the same `part`.
+    pub(crate) fn same_entries(&self, index: u64, part: EntryPart) -> Range<u64> {
+        match (part, &self.values, &self.turns) {
+            (EntryPart::Turns, _, Some(turns)) => turns.around(index, &self.indices),
+            (EntryPart::Turns, ..) | (_, PageValues::Words(_), _) => index..index + 1,
+            (_, PageValues::General(values), _) => {
+                self.coverage.around(index, &values.around(index, &self.indices))
+            }
+        }
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        let values = match &self.values {
+            PageValues::Words(words) => words.capacity() * size_of::<i64>(),
+            PageValues::General(changes) => {
+                let values = changes.0.iter().filter_map(|(_, value)| value.as_ref());
+                changes.bytes() + values.map(FixedValue::owned_bytes).sum::<usize>()
+            }
+        };
+        values + self.coverage.bytes() + self.turns.as_ref().map_or(0, Changes::bytes)
+    }
+}
+
+impl<'s> ScanTables<'s> {
+    /// Keeps the reads of `scan` whose tables the task has.
+    pub(super) fn new(scan: &'s Scan, task: TaskTables<'s>) -> Self {
+        let reads = if task.sources.is_empty() { Vec::new() } else { scan.table_reads(task.own) };
+        let bound = reads.into_iter().filter_map(|read| {
+            let source = task.sources.iter().position(|source| source.table().is_same(&read.table))?;
+            let events = common_events(scan, &read)?;
+            Some((read, ReadBinding { source, events }))
+        });
+        let (reads, bindings) = bound.unzip();
+        Self { reads, bindings, task }
+    }
+
+    /// Returns a measure of how many points share the prefixes that `point` reads.
+    pub(crate) fn scale(&self, point: impl IntoIterator<Item = i128>) -> u64 {
+        let largest = point.into_iter().map(i128::unsigned_abs).max().unwrap_or(0);
+        u64::try_from(largest).unwrap_or(u64::MAX).min(self.task.positions)
+    }
+
+    /// Returns a page of the read with this number. `index` is below 2^63.
+    pub(crate) fn page(
+        &self,
+        read: usize,
+        key: &[i128],
+        index: u64,
+        scale: u64,
+    ) -> Result<Arc<Page>, Cancelled> {
+        self.task.sources[self.bindings[read].source].page(key, index, scale)
+    }
+
+    /// Returns a part of an entry for a routine, or `None` if that must defer its point.
+    #[inline]
+    pub(crate) fn part(&self, read: usize, page: &Page, index: u64, part: EntryPart) -> Option<i128> {
+        match part {
+            EntryPart::Coverage if page.with_value(index, |_| ()).is_none() => Some(NO_ENTRY.into()),
+            EntryPart::Coverage => {
+                let coverage = self.coverage(read, *page.coverage.at(index));
+                (!coverage.has(Coverage::FRACTION_REMAINDER)).then_some(coverage.0.into())
+            }
+            EntryPart::Turns => Some(page.turns(index).into()),
+            EntryPart::Integer => page.with_value(index, FixedValue::word)?,
+        }
+    }
+
+    /// Translates the coverage of an entry into that of the scan.
+    pub(crate) fn coverage(&self, read: usize, of_entry: Coverage) -> Coverage {
+        let events = self.bindings[read].events.iter().filter(|(event, _)| of_entry.has(*event));
+        Coverage(events.fold(0, |bits, (_, event)| bits | event.0))
+    }
+}
+
+/// Returns `None` if the scan records an event that the table does not.
+fn common_events(scan: &Scan, read: &TableRead<'_>) -> Option<Vec<(Coverage, Coverage)>> {
+    let headers = scan.headers();
+    let copied_headers = read.table.terms.headers();
+    let mut events = vec![(Coverage::FRACTION_REMAINDER, Coverage::FRACTION_REMAINDER)];
+    for (header, copy) in read.header_copies() {
+        let own = HeaderCoverage::of(header, &headers);
+        let copied = HeaderCoverage::of(copy, &copied_headers);
+        (own.reached.is_empty() || !copied.reached.is_empty()).then_some(())?;
+        events.extend([(copied.reached, own.reached), (copied.evaluated, own.evaluated)]);
+    }
+    Some(events)
+}
