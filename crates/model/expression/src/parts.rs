@@ -60,7 +60,7 @@ impl Header {
             match &mut variable.values {
                 Values::Range { first, end, .. } => parts.extend([first, end]),
                 Values::Open { first: part } | Values::Divisors(part) | Values::PrimeFactors(part) => {
-                    parts.push(part)
+                    parts.push(part);
                 }
                 Values::Digits { number, base } => parts.extend([number, base]),
                 Values::List(items) => parts.extend(items),

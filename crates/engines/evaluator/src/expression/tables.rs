@@ -53,8 +53,15 @@ pub(crate) struct Page {
     pub(crate) indices: Range<u64>,
     pub(crate) values: PageValues,
     pub(crate) coverage: Changes<Coverage>,
-    /// `None` if each entry has as many turns as its index says.
-    pub(crate) turns: Option<Changes<u64>>,
+    pub(crate) turns: PageTurns,
+}
+
+#[derive(Debug)]
+pub(crate) enum PageTurns {
+    /// Each entry has as many turns as its index says.
+    Index,
+    Same(u64),
+    Each(Vec<i64>),
 }
 
 #[derive(Debug)]
@@ -87,12 +94,23 @@ impl<T: Clone + PartialEq> Changes<T> {
 
     #[inline]
     pub(crate) fn at(&self, index: u64) -> &T {
-        &self.0[self.0.partition_point(|(first, _)| *first <= index) - 1].1
+        &self.0[self.count_to(index) - 1].1
+    }
+
+    /// Returns the number of changes up to `index`.
+    #[inline]
+    fn count_to(&self, index: u64) -> usize {
+        // Often every index has a change.
+        let offset = usize::try_from(index - self.0[0].0).unwrap_or(usize::MAX);
+        match self.0.get(offset) {
+            Some((first, _)) if *first == index => offset + 1,
+            _ => self.0.partition_point(|(first, _)| *first <= index),
+        }
     }
 
     /// Returns those of `indices` that no change separates from `index`.
     fn around(&self, index: u64, indices: &Range<u64>) -> Range<u64> {
-        let next = self.0.partition_point(|(first, _)| *first <= index);
+        let next = self.count_to(index);
         self.0[next - 1].0.max(indices.start)
             ..self.0.get(next).map_or(indices.end, |(end, _)| indices.end.min(*end))
     }
@@ -124,7 +142,7 @@ impl Page {
             indices,
             values: PageValues::General(Changes::constant(value)),
             coverage: Changes::constant(coverage),
-            turns: Some(Changes::constant(turns)),
+            turns: PageTurns::Same(turns),
         }
     }
 
@@ -136,10 +154,7 @@ impl Page {
     #[inline]
     pub(crate) fn with_value<T>(&self, index: u64, read: impl FnOnce(&FixedValue) -> T) -> Option<T> {
         match &self.values {
-            PageValues::Words(words) => {
-                let word = words[usize::try_from(index - self.indices.start).ok()?];
-                Some(read(&FixedValue::Word(word.into())))
-            }
+            PageValues::Words(words) => Some(read(&FixedValue::Word(words[self.offset(index)].into()))),
             PageValues::General(changes) => changes.at(index).as_ref().map(read),
         }
     }
@@ -150,13 +165,31 @@ impl Page {
 
     #[inline]
     pub(crate) fn turns(&self, index: u64) -> u64 {
-        self.turns.as_ref().map_or(index, |turns| *turns.at(index))
+        match &self.turns {
+ PageTurns::Index => index,
+ PageTurns::Same(turns) => *turns,
+ PageTurns::Each(turns) => turns[self.offset(index)].cast_unsigned(),
+ }
+ }
+
+ #[inline]
+ fn offset(&self, index: u64) -> usize {
+ usize::try_from(index - self.indices.start).unwrap_or(usize::MAX)
+ }
+
+ /// Returns a part of all entries, if the page has it as a list of words.
+ pub(crate) fn words(&self, part: EntryPart) -> Option<&[i64]> {
+ match (part, &self.values, &self.turns) {
+ (EntryPart::Integer, PageValues::Words(words), _) | (EntryPart::Turns, _, PageTurns::Each(words)) => Some(words),
+ _ => None,
+ }
     }
 
     /// Returns indices around `index` whose entries have the same `part`.
     pub(crate) fn same_entries(&self, index: u64, part: EntryPart) -> Range<u64> {
         match (part, &self.values, &self.turns) {
-            (EntryPart::Turns, _, Some(turns)) => turns.around(index, &self.indices),
+            (EntryPart::Turns, _, PageTurns::Same(_)) => self.indices.clone(),
+(EntryPart::Coverage, PageValues::Words(_), _) => self.coverage.around(index, &self.indices),
             (EntryPart::Turns, ..) | (_, PageValues::Words(_), _) => index..index + 1,
             (_, PageValues::General(values), _) => {
                 self.coverage.around(index, &values.around(index, &self.indices))
@@ -172,7 +205,7 @@ impl Page {
                 changes.bytes() + values.map(FixedValue::owned_bytes).sum::<usize>()
             }
         };
-        values + self.coverage.bytes() + self.turns.as_ref().map_or(0, Changes::bytes)
+        values + self.coverage.bytes() + self.words(EntryPart::Turns).map_or(0, size_of_val)
     }
 }
 

@@ -80,7 +80,7 @@ impl<'a> FrameRunner<'a> {
             match &frame.calls[call as usize] {
                 LaneCall::Scalar(step) => match step.operation {
                     ScalarOperation::Recall { read, part } => {
-                        self.pages.recall(read.into(), part, step, selected)?
+                        self.pages.recall(read.into(), part, step, selected)?;
                     }
                     _ => selected.run(step, &mut self.packed),
                 },

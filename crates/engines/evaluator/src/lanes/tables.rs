@@ -5,11 +5,11 @@ use std::{cell::Cell, sync::Arc};
 use arithmetic::control::Cancelled;
 
 use super::{
-    code::ScalarStep,
+    code::{Column, ScalarStep},
     scalar::{ScalarLanes, two_limbs},
 };
 use crate::{
-    expression::tables::{Page, PageValues, ScanTables},
+    expression::tables::{Page, ScanTables},
     routine::{EntryPart, NO_ENTRY, PointRun},
 };
 
@@ -30,14 +30,8 @@ pub(super) struct HeldPages<'a> {
 struct KeyPages {
     key: Vec<i128>,
     /// In the order of their first indices.
-    pages: Vec<HeldPage>,
+    pages: Vec<Arc<Page>>,
     latest: usize,
-}
-
-struct HeldPage {
-    page: Arc<Page>,
-    /// The [`EntryPart::Coverage`] of all entries, if they have the same.
-    coverage: Option<i64>,
 }
 
 impl<'a> HeldPages<'a> {
@@ -61,55 +55,55 @@ impl<'a> HeldPages<'a> {
     ) -> Result<(), Cancelled> {
         let memory = selected.memory;
         let (index, key) = step.operands.split_last().expect("an entry has an index");
-        let has_one_key = key.iter().flatten().all(|limb| limb.stride == 0);
         let key_limbs: Vec<_> = key.iter().map(|limbs| selected.limbs::<2>(limbs)).collect();
-        let indices = memory.column(index[0]);
+        let varying_limbs = key.iter().flatten().filter(|limb| limb.stride > 0);
+        let varying_limbs: Vec<_> = varying_limbs.map(|limb| memory.words(*limb, selected.lanes)).collect();
+        let indices = index[0];
         let store = selected.store(step);
-        let mut results = memory.words(step.target[0], selected.lanes);
-        if step.target.len() > 1 || !has_one_key {
-            results = &[];
-        }
+        let tables = self.tables;
         let mut key = Vec::new();
-        let mut first = 0;
-        while let Some(lane) = selected.first_from(first) {
-            first = lane + 1;
-            let Ok(index) = u64::try_from(indices.get(lane)) else {
+        // The lanes before this one have `key`.
+        let mut key_end = 0;
+        let mut next = 0;
+        while let Some(lane) = selected.first_from(next) {
+            next = lane + 1;
+            let Ok(index) = u64::try_from(memory.column(indices).get(lane)) else {
                 store(lane, (part == EntryPart::Coverage).then_some(NO_ENTRY.into()));
                 continue;
             };
-            key.clear();
-            key.extend(key_limbs.iter().map(|limbs| two_limbs(limbs, lane)));
-            let tables = self.tables;
-            let held = self.page(read, &key, index)?;
-            let result = tables.part(read, &held.page, index, part);
-            store(lane, result);
+            if lane >= key_end {
+                key.clear();
+                key.extend(key_limbs.iter().map(|limbs| two_limbs(limbs, lane)));
+                key_end = varying_limbs.iter().fold(selected.lanes, |end, limb| {
+                    lane + leading(&limb[lane..end], |word| word == limb[lane].get())
+                });
+            }
+            let page = self.page(read, &key, index)?;
+            store(lane, tables.part(read, page, index, part));
+            if memory.contains(selected.deferred, lane) {
+                continue;
+            }
 
             // The next lanes mostly read the same page. A lane that is not selected may take any result.
-            let later = results.get(first..).unwrap_or_default();
-            let offsets =
-                (first..).map(|lane| indices.get(lane).cast_unsigned().wrapping_sub(held.page.indices.start));
-            first += match (part, &held.page.values, held.coverage) {
-                (EntryPart::Coverage, _, Some(coverage)) => {
-                    let length = held.page.indices.end - held.page.indices.start;
-                    fill(later, offsets, |offset| (offset < length).then_some(coverage))
+            let later = |column: Column| &memory.words(column, key_end)[next..];
+            next += if let (Some(words), [target], 1) = (page.words(part), &step.target[..], indices.stride) {
+                gather(later(*target), later(indices), words, page.indices.start)
+            } else {
+                let same = page.same_entries(index, part);
+                let is_same = |index: i64| index >= 0 && same.contains(&index.cast_unsigned());
+                let count = if indices.stride == 0 { key_end - next } else { leading(later(indices), is_same) };
+                for limb in &step.target {
+                    let word = memory.column(*limb).get(lane);
+                    later(*limb)[..count].iter().for_each(|cell| cell.set(word));
                 }
-                (EntryPart::Integer, PageValues::Words(words), _) => {
-                    fill(later, offsets, |offset| words.get(usize::try_from(offset).ok()?).copied())
-                }
-                _ => {
-                    let word = result.and_then(|result| i64::try_from(result).ok());
-                    let same = held.page.same_entries(index, part);
-                    fill(later, offsets, |offset| {
-                        word.filter(|_| same.contains(&offset.wrapping_add(held.page.indices.start)))
-                    })
-                }
+                count
             };
         }
         Ok(())
     }
 
     #[inline]
-    fn page(&mut self, read: usize, key: &[i128], index: u64) -> Result<&HeldPage, Cancelled> {
+    fn page(&mut self, read: usize, key: &[i128], index: u64) -> Result<&Page, Cancelled> {
         if self.bytes > HELD_BYTES_MAX {
             self.reads.fill_with(KeyPages::default);
             self.bytes = 0;
@@ -118,32 +112,36 @@ impl<'a> HeldPages<'a> {
         if !held.key.iter().eq(key) {
             *held = KeyPages { key: key.to_vec(), ..KeyPages::default() };
         }
-        let covers = |pages: &[HeldPage], number: usize| {
-            pages.get(number).is_some_and(|held| held.page.indices.contains(&index))
+        let covers = |pages: &[Arc<Page>], number: usize| {
+            pages.get(number).is_some_and(|held| held.indices.contains(&index))
         };
         if !covers(&held.pages, held.latest) {
             held.latest =
-                held.pages.partition_point(|held| held.page.indices.start <= index).saturating_sub(1);
+                held.pages.partition_point(|held| held.indices.start <= index).saturating_sub(1);
         }
         if !covers(&held.pages, held.latest) {
             let page = self.tables.page(read, key, index, self.scale)?;
             self.bytes += page.bytes();
-            let is_uniform = matches!(page.values, PageValues::Words(_)) && page.coverage.0.len() == 1;
-            let coverage = self.tables.part(read, &page, index, EntryPart::Coverage).filter(|_| is_uniform);
-            let coverage = coverage.and_then(|coverage| i64::try_from(coverage).ok());
-            held.latest = held.pages.partition_point(|held| held.page.indices.start <= page.indices.start);
-            held.pages.insert(held.latest, HeldPage { page, coverage });
+            held.latest = held.pages.partition_point(|held| held.indices.start <= page.indices.start);
+            held.pages.insert(held.latest, page);
         }
         Ok(&held.pages[held.latest])
     }
 }
 
-/// Writes results up to the first offset that has none, and returns their number.
+/// Returns the number of first words that are accepted.
 #[inline]
-fn fill(
-    results: &[Cell<i64>],
-    offsets: impl Iterator<Item = u64>,
-    result: impl Fn(u64) -> Option<i64>,
-) -> usize {
-    results.iter().zip(offsets).map_while(|(cell, offset)| result(offset).map(|word| cell.set(word))).count()
+fn leading(words: &[Cell<i64>], accepts: impl Fn(i64) -> bool) -> usize {
+    words.iter().position(|word| !accepts(word.get())).unwrap_or(words.len())
+}
+
+/// Copies the words at `indices`, up to the first that the page lacks, and returns their number. `words` begin at `first`.
+#[inline(never)]
+fn gather(results: &[Cell<i64>], indices: &[Cell<i64>], words: &[i64], first: u64) -> usize {
+    for (lane, (result, index)) in results.iter().zip(indices).enumerate() {
+        let offset = usize::try_from(index.get().cast_unsigned().wrapping_sub(first)).unwrap_or(usize::MAX);
+        let Some(word) = words.get(offset) else { return lane };
+        result.set(*word);
+    }
+    results.len()
 }

@@ -2,6 +2,7 @@
 
 mod analysis;
 mod comparisons;
+mod definitions;
 mod expression_answers;
 mod expression_bounds;
 mod expression_claims;
@@ -12,12 +13,14 @@ mod expression_range;
 mod expression_residues;
 mod expression_searches;
 mod lanes;
+mod loans;
 mod random_statements;
 mod real_values;
 mod released_answers;
 mod requests;
 mod scans;
 mod shared_lines;
+mod shared_terms;
 mod sieves;
 mod wording;
 mod words;

@@ -12,7 +12,7 @@ use crate::{
     expression::{
         fixed::FixedValue,
         point::PointValue,
-        tables::{Changes, Page, PageValues},
+        tables::{Changes, Page, PageTurns, PageValues},
     },
     memo::{MemoPage, PagePlace},
     routine::{PackedEntry, PointRun},
@@ -79,7 +79,7 @@ impl TableComputer<'_> {
         open.reverse();
         let mut values = Changes::none();
         let mut coverage = Changes::none();
-        let mut turns = Changes::none();
+        let mut turns = vec![0; length as usize];
         let mut bytes = 0;
         for ((offset, index), packed) in (0..).zip(indices.clone()).zip(packed) {
             let mut is_last = false;
@@ -95,14 +95,14 @@ impl TableComputer<'_> {
             values.push(index, &entry.value);
             // Only exact arithmetic records that the body of the terms is evaluated.
             coverage.push(index, &Coverage(entry.coverage.0 & !self.stage.evaluator.body_coverage().0));
-            turns.push(index, &entry.turns);
+            turns[offset as usize] = entry.turns.cast_signed();
             bytes += entry.value.as_ref().map_or(0, FixedValue::owned_bytes);
             if is_last || bytes > PAGE_BYTES_MAX {
                 values.push(index + 1, &None);
                 break;
             }
         }
-        Ok(Page { values: PageValues::of(values, &indices), indices, coverage, turns: Some(turns) })
+        Ok(Page { values: PageValues::of(values, &indices), indices, coverage, turns: PageTurns::Each(turns) })
     }
 }
 

@@ -10,6 +10,7 @@ mod functions;
 mod prefixes;
 
 use std::{
+    collections::VecDeque,
     fmt,
     ops::Range,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -52,8 +53,8 @@ const KEY_LOCKS: usize = 64;
 
 /// Returns the tables that these scans read, directly or through other tables.
 pub(super) fn tables_of<'s>(scans: impl IntoIterator<Item = &'s Scan>) -> Vec<Table> {
-    let read_by = |scan: &Scan, own| Vec::from_iter(scan.table_reads(own).into_iter().map(|read| read.table));
-    let mut pending: std::collections::VecDeque<_> =
+    let read_by = |scan: &Scan, own| scan.table_reads(own).into_iter().map(|read| read.table).collect::<Vec<_>>();
+    let mut pending: VecDeque<_> =
         scans.into_iter().flat_map(|scan| read_by(scan, None)).collect();
     let mut tables: Vec<Table> = Vec::new();
     while tables.len() < TABLES_MAX

@@ -20,7 +20,7 @@ use crate::{
     expression::{
         fixed::FixedValue,
         point::{Carried, PointValue},
-        tables::{Changes, Page, PageValues},
+        tables::{Changes, Page, PageTurns, PageValues},
     },
     lanes::NO_TERM,
     memo::{MemoPage, PagePlace},
@@ -153,7 +153,7 @@ impl TableComputer<'_> {
                 let values = self.add_terms(&mut state, terms, wanted, &mut coverage)?;
                 PageValues::of(values, &(first..state.count + 1))
             };
-        let entries = Arc::new(Page { indices: first..state.count + 1, values, coverage, turns: None });
+        let entries = Arc::new(Page { indices: first..state.count + 1, values, coverage, turns: PageTurns::Index });
         Ok(PrefixPage { entries, start: Arc::clone(start), end: Arc::new(state) })
     }
 
@@ -311,8 +311,8 @@ impl PrefixState {
             (R::All, _) => self.end_with(Some(0)),
             (R::First, _) => self.end_with(Some(variable)),
             (R::CountDistinct, _) => match term.word().filter(|_| self.distinct.len() < DISTINCT_TERMS_MAX) {
-                Some(word) => {
-                    self.distinct.insert(word);
+                Some(term) => {
+                    self.distinct.insert(term);
                     self.value = Some(FixedValue::Word(self.distinct.len() as i128));
                 }
                 None => self.end_with(None),
