@@ -166,30 +166,31 @@ impl Page {
     #[inline]
     pub(crate) fn turns(&self, index: u64) -> u64 {
         match &self.turns {
- PageTurns::Index => index,
- PageTurns::Same(turns) => *turns,
- PageTurns::Each(turns) => turns[self.offset(index)].cast_unsigned(),
- }
- }
+            PageTurns::Index => index,
+            PageTurns::Same(turns) => *turns,
+            PageTurns::Each(turns) => turns[self.offset(index)].cast_unsigned(),
+        }
+    }
 
- #[inline]
- fn offset(&self, index: u64) -> usize {
- usize::try_from(index - self.indices.start).unwrap_or(usize::MAX)
- }
+    #[inline]
+    fn offset(&self, index: u64) -> usize {
+        usize::try_from(index - self.indices.start).unwrap_or(usize::MAX)
+    }
 
- /// Returns a part of all entries, if the page has it as a list of words.
- pub(crate) fn words(&self, part: EntryPart) -> Option<&[i64]> {
- match (part, &self.values, &self.turns) {
- (EntryPart::Integer, PageValues::Words(words), _) | (EntryPart::Turns, _, PageTurns::Each(words)) => Some(words),
- _ => None,
- }
+    /// Returns a part of all entries, if the page has it as a list of words.
+    pub(crate) fn words(&self, part: EntryPart) -> Option<&[i64]> {
+        match (part, &self.values, &self.turns) {
+            (EntryPart::Integer, PageValues::Words(words), _)
+            | (EntryPart::Turns, _, PageTurns::Each(words)) => Some(words),
+            _ => None,
+        }
     }
 
     /// Returns indices around `index` whose entries have the same `part`.
     pub(crate) fn same_entries(&self, index: u64, part: EntryPart) -> Range<u64> {
         match (part, &self.values, &self.turns) {
             (EntryPart::Turns, _, PageTurns::Same(_)) => self.indices.clone(),
-(EntryPart::Coverage, PageValues::Words(_), _) => self.coverage.around(index, &self.indices),
+            (EntryPart::Coverage, PageValues::Words(_), _) => self.coverage.around(index, &self.indices),
             (EntryPart::Turns, ..) | (_, PageValues::Words(_), _) => index..index + 1,
             (_, PageValues::General(values), _) => {
                 self.coverage.around(index, &values.around(index, &self.indices))

@@ -91,7 +91,8 @@ impl<'a> HeldPages<'a> {
             } else {
                 let same = page.same_entries(index, part);
                 let is_same = |index: i64| index >= 0 && same.contains(&index.cast_unsigned());
-                let count = if indices.stride == 0 { key_end - next } else { leading(later(indices), is_same) };
+                let count =
+                    if indices.stride == 0 { key_end - next } else { leading(later(indices), is_same) };
                 for limb in &step.target {
                     let word = memory.column(*limb).get(lane);
                     later(*limb)[..count].iter().for_each(|cell| cell.set(word));
@@ -116,8 +117,7 @@ impl<'a> HeldPages<'a> {
             pages.get(number).is_some_and(|held| held.indices.contains(&index))
         };
         if !covers(&held.pages, held.latest) {
-            held.latest =
-                held.pages.partition_point(|held| held.indices.start <= index).saturating_sub(1);
+            held.latest = held.pages.partition_point(|held| held.indices.start <= index).saturating_sub(1);
         }
         if !covers(&held.pages, held.latest) {
             let page = self.tables.page(read, key, index, self.scale)?;

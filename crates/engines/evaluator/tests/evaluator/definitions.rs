@@ -26,7 +26,8 @@ fn a_remainder_reaches_through_definitions() {
 
 #[test]
 fn a_sieve_sees_through_definitions() {
-    let task = whole_task("let twin(p) = is_prime(p) and is_prime(p + 2): count(n in 1..=1000: twin(6*n - 1))");
+    let task =
+        whole_task("let twin(p) = is_prime(p) and is_prime(p + 2): count(n in 1..=1000: twin(6*n - 1))");
     assert!(task.scan().unwrap().gate().is_some());
 }
 
@@ -37,7 +38,8 @@ fn functions_that_double_at_each_level_are_written_out_only_in_part() {
     assert_eq!(ask(&text, Version::NEWEST).to_string(), "131072");
 }
 
-const ARGUMENTS: &[&str] = &["c", "c - 3", "1 // (c - 3)", "c / 2", "2^c", "g(c)", "if(c > 2, 1, 0)", "sum(k in 1..=c: k)"];
+const ARGUMENTS: &[&str] =
+    &["c", "c - 3", "1 // (c - 3)", "c / 2", "2^c", "g(c)", "if(c > 2, 1, 0)", "sum(k in 1..=c: k)"];
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(test_scale::cases(3000)))]

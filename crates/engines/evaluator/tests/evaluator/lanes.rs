@@ -41,6 +41,7 @@ fn exact(operation: Operation, operands: &[Integer]) -> Option<Integer> {
     let last = &operands[operands.len() - 1];
     let words = || operands.iter().map(Integer::to_i128).collect::<Option<Vec<_>>>();
     Some(match operation {
+        Operation::Recall { .. } => unreachable!("these routines read no table"),
         Operation::Narrow => first,
         Operation::Negate => -first,
         Operation::Not => first.is_zero().into(),

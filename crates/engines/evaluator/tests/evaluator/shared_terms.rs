@@ -100,7 +100,8 @@ fn a_prefix_that_no_points_pay_for_is_refused() {
 /// The prefixes take several times the memory of the smallest memo, and are read downwards.
 #[test]
 fn outcomes_depend_on_neither_the_memo_nor_the_threads() {
-    let task = whole_task("find n in 1..=10^6: sum(k in 1..=2*(10^6 - n): k % 5) % 3 == max(k in 0..=n: k % 2)");
+    let task =
+        whole_task("find n in 1..=10^6: sum(k in 1..=2*(10^6 - n): k % 5) % 3 == max(k in 0..=n: k % 2)");
     let expected = blocks_with(&task, &Arc::default());
     let small = Arc::new(ScanCache::within(0));
     blocks_with(&whole_task("find n in 1..=10^5: sum(k in 1..=2*n: k % 7) == 3"), &small);
@@ -112,7 +113,10 @@ fn outcomes_depend_on_neither_the_memo_nor_the_threads() {
     let mut save = |progress: &ScanProgress| saved.push(progress.clone());
     scan::scan_task(&task, ScanProgress::default(), &CpuOnly, &mut save, &Control::default()).unwrap();
     let halfway = saved.swap_remove(saved.len() / 2);
-    assert_eq!(scan::scan_task(&task, halfway, &CpuOnly, &mut |_| {}, &Control::default()).unwrap(), expected);
+    assert_eq!(
+        scan::scan_task(&task, halfway, &CpuOnly, &mut |_| {}, &Control::default()).unwrap(),
+        expected
+    );
 }
 
 const INTEGER_TERMS: &[&str] = &[
@@ -128,8 +132,15 @@ const INTEGER_TERMS: &[&str] = &[
     "steps(x = k, x > 1, x // 2)",
     "if(k > 9, max(j in 1..=3: j * c), 1)",
 ];
-const OTHER_TERMS: &[&str] =
-    &["k / 4", "1 / (k^2 + 1)", "sqrt(k^2 + 1) / 9", "sqrt(abs(k))", "(k / 2) % 3", "ln(c^2 + 2) * k / 7", "k / (m^2 + 1)"];
+const OTHER_TERMS: &[&str] = &[
+    "k / 4",
+    "1 / (k^2 + 1)",
+    "sqrt(k^2 + 1) / 9",
+    "sqrt(abs(k))",
+    "(k / 2) % 3",
+    "ln(c^2 + 2) * k / 7",
+    "k / (m^2 + 1)",
+];
 
 prop_compose! {
     fn statements(terms: &'static [&'static str])(

@@ -102,7 +102,12 @@ impl TableComputer<'_> {
                 break;
             }
         }
-        Ok(Page { values: PageValues::of(values, &indices), indices, coverage, turns: PageTurns::Each(turns) })
+        Ok(Page {
+            values: PageValues::of(values, &indices),
+            indices,
+            coverage,
+            turns: PageTurns::Each(turns),
+        })
     }
 }
 

@@ -53,9 +53,9 @@ const KEY_LOCKS: usize = 64;
 
 /// Returns the tables that these scans read, directly or through other tables.
 pub(super) fn tables_of<'s>(scans: impl IntoIterator<Item = &'s Scan>) -> Vec<Table> {
-    let read_by = |scan: &Scan, own| scan.table_reads(own).into_iter().map(|read| read.table).collect::<Vec<_>>();
-    let mut pending: VecDeque<_> =
-        scans.into_iter().flat_map(|scan| read_by(scan, None)).collect();
+    let read_by =
+        |scan: &Scan, own| scan.table_reads(own).into_iter().map(|read| read.table).collect::<Vec<_>>();
+    let mut pending: VecDeque<_> = scans.into_iter().flat_map(|scan| read_by(scan, None)).collect();
     let mut tables: Vec<Table> = Vec::new();
     while tables.len() < TABLES_MAX
         && let Some(table) = pending.pop_front()

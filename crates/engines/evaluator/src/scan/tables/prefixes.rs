@@ -153,7 +153,8 @@ impl TableComputer<'_> {
                 let values = self.add_terms(&mut state, terms, wanted, &mut coverage)?;
                 PageValues::of(values, &(first..state.count + 1))
             };
-        let entries = Arc::new(Page { indices: first..state.count + 1, values, coverage, turns: PageTurns::Index });
+        let entries =
+            Arc::new(Page { indices: first..state.count + 1, values, coverage, turns: PageTurns::Index });
         Ok(PrefixPage { entries, start: Arc::clone(start), end: Arc::new(state) })
     }
 
