@@ -66,6 +66,8 @@ proptest! {
         let text = format!("let d = 1: let g(k) = 4^k - d: let f(a, b) = {body}: let c = {value}: {call}");
         match [Version::NEWEST, Version::Eighth].map(|answers| ask(&text, answers)) {
             [Answer::Refused(inlined), Answer::Refused(written)] => prop_assert_eq!(inlined.kind, written.kind),
+            // A `not` in front of a call hides where the sides of its comparison part.
+            [Answer::False { checksum: inlined, .. }, Answer::False { checksum: written, .. }] => prop_assert_eq!(inlined, written),
             [inlined, written] => prop_assert_eq!(inlined, written),
         }
     }

@@ -48,9 +48,11 @@ fn exact_block(task: &ScanTask) -> ScannedBlock {
     scan::scan_block_exactly(task, task.first..=task.last, 0, &Control::default()).unwrap()
 }
 
-/// Evaluates `body` with the budget of one point, which is a hundredth of that of an expression.
+/// Evaluates `body` with the budget of one point, which is a hundredth of that of an expression. It stands in a bound, which
+/// neither borrows work nor reads tables.
 fn refusal_at_point(body: &str, work: u32) -> Option<Refusal> {
-    let task = ScanTask { last: 0, work, ..whole_task(&format!("for unused in 1..=10^6: {body}")) };
+    let statement = format!("for unused in 1..=10^6, one in if({body}, 1, 0)..=1: one == 1");
+    let task = ScanTask { last: 0, work, ..whole_task(&statement) };
     match exact_block(&task).end? {
         BlockEnd::Refused(_, refusal) => Some(refusal),
         BlockEnd::Counterexample(_) => panic!("{body} is false"),
@@ -295,7 +297,8 @@ fn a_point_does_not_depend_on_the_points_before_it() {
     // Each point needs the constant to more digits than it was enclosed to, which takes most of its budget.
     let statement = "let c = sum(k in 2..=100: ln(k)): for n in 1..=10^6: floor(c * 10^if(n == 1, 200, 400)) > 0 and \
                      steps(x = if(n == 1, 0, 98000), x > 0, x - 1) >= 0";
-    let task = ScanTask { last: 1, ..whole_task(statement) };
+    // In later versions, the second point would borrow from the first.
+    let task = ScanTask { last: 1, answers: Version::Eighth, ..whole_task(statement) };
     let alone = exact_block(&ScanTask { first: 1, ..task.clone() }).end;
     assert!(matches!(alone, Some(BlockEnd::Refused(..))));
     assert_eq!(exact_block(&task).end, alone);
@@ -305,6 +308,7 @@ fn a_point_does_not_depend_on_the_points_before_it() {
 fn loops_cost_what_the_contract_says() {
     const STEP: u64 = STEP_UNITS;
     const TURN: u64 = TURN_UNITS;
+    const BOUND_STEPS: u64 = 3;
     // Each body has N turns. Its other steps include the comparison around the loop.
     for (body, steps, turn_units) in [
         ("steps(x = N, x > 0, x - 1) > 0", 7, TURN + 6 * STEP),
@@ -314,7 +318,7 @@ fn loops_cost_what_the_contract_says() {
         ("max(k in 1..=N: if(k > 0, let y = -k: y, 0)) < 0", 5, TURN + 9 * STEP),
         ("all(k in 1..=N: 1e30 > k)", 4, TURN + 3 * STEP),
     ] {
-        let turns = (RANGE_VALUE_WORK_UNITS_MAX - steps * STEP) / turn_units;
+        let turns = (RANGE_VALUE_WORK_UNITS_MAX - (steps + BOUND_STEPS) * STEP) / turn_units;
         let refusal = |turns: u64| refusal_at_point(&body.replace('N', &turns.to_string()), 1);
         assert_eq!(refusal(turns), None, "{body}");
         assert_eq!(refusal(turns + 1).map(|refusal| refusal.kind), Some(RefusalKind::Work), "{body}");

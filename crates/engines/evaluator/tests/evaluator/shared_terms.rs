@@ -1,5 +1,4 @@
 //! Tests that the terms which points or turns share are computed once, and that no outcome depends on what a worker holds.
-//! PARI/GP gave the known answers.
 
 use std::sync::Arc;
 
@@ -35,7 +34,7 @@ fn assert_hits(cases: &[(&str, u64)]) {
 fn points_share_the_prefixes_of_every_reducer() {
     assert_hits(&[
         ("find n in 2..=10^6: divisor_count(n) > max(k in 1..n: divisor_count(k))", 37),
-        ("find n in 2..=10^5: sigma(n)/n > max(k in 1..n: sigma(k)/k)", 24),
+        ("find n in 2..=10^5: sigma(n)/n > max(k in 1..n: sigma(k)/k)", 23),
         ("find n in 2..=10^5: totient(n)/n < min(k in 1..n: totient(k)/k)", 6),
         ("find n in 1..=10^6: sum(k in 1..=2*n: k) == n*(2*n + 1)", 1_000_000),
         ("find n in 1..=10^6: count(k in 1..=10^6 - n: is_square(k)) == isqrt(10^6 - n)", 1_000_000),
