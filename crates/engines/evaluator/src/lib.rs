@@ -11,6 +11,7 @@ mod cache;
 pub mod comparison;
 pub mod expression;
 pub mod lanes;
+mod memo;
 pub mod routine;
 pub mod scan;
 mod sieve;

@@ -2,7 +2,7 @@
 //! without a definition. Outcomes depend on this rule.
 //!
 //! The body may have no form other than `if` and `%`, and the arguments none at all. So headers keep their numbers, and
-//! a checksum absorbs the same values in the same order. The rules for loops see through the remaining calls themselves.
+//! a checksum absorbs the same sides in the same order. The rules for loops see through the remaining calls themselves.
 //!
 //! A call stays if an argument would be evaluated more often at a noticeable cost, or if an undefined one would no longer
 //! be refused.

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use reference::{Traced, Value};
+use reference::{Evaluation, Traced, Value};
 use rug::Rational;
 
 use super::{
-    subject::{Contribution, PlainPoint, Subject},
-    written::PRECISION_BITS,
+    subject::{Contribution, FastPoint, PlainPoint, Subject},
+    written::{Loop, PRECISION_BITS},
 };
 use crate::{
     ball::size_word,
@@ -17,6 +17,34 @@ use crate::{
 impl Subject {
     /// Returns the [checksum](FoldedChecksum) that the point must have. Returns `None` if that takes the digits of a side.
     pub(super) fn checksum(&self, point: &[i128], plain: &PlainPoint, covers_filter: bool) -> Option<u128> {
+        self.checksum_with(point, plain, covers_filter, true)
+    }
+
+    /// Returns whether the checksums differ only because an inlined definition has moved the calls in its arguments.
+    pub(super) fn has_moved_calls(
+        &self,
+        evaluation: &mut Evaluation<'_>,
+        fast: &FastPoint<'_>,
+        written: &PlainPoint,
+    ) -> Option<bool> {
+        let inlined = Loop::of_scan(&self.scan)
+            .evaluate(evaluation, self.constants(), fast.point, &fast.carried)
+            .ok()?;
+        let checksum =
+            |plain, takes_calls| self.checksum_with(fast.point, plain, fast.covers_filter, takes_calls);
+        Some(
+            checksum(&inlined, true)? == fast.checksum?
+                && checksum(&inlined, false)? == checksum(written, false)?,
+        )
+    }
+
+    fn checksum_with(
+        &self,
+        point: &[i128],
+        plain: &PlainPoint,
+        covers_filter: bool,
+        takes_calls: bool,
+    ) -> Option<u128> {
         let has_reals = self.sides.has_reals();
         let is_record = self.scan.seeks_real_record();
         if plain.trace.is_approximate
@@ -52,7 +80,7 @@ impl Subject {
                 Traced::Compared { right_events } if has_reals => {
                     checksum.absorb(size(side(index - 1 - right_events)?, side(index - 1)?)?);
                 }
-                Traced::Call(function, value) if has_reals && function.is_evidence() => {
+                Traced::Call(function, value) if takes_calls && self.sides.takes_values_of(*function) => {
                     checksum.absorb(value.to_u128_wrapping());
                 }
                 Traced::Decision(truth) => checksum.absorb((*truth).into()),

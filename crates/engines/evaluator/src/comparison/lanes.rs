@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     ball::Ball,
+    expression::tables::ScanTables,
     lanes::{LaneCode, LaneRequest, LaneResult, SeenPoint},
     routine::PointRun,
 };
@@ -34,8 +35,9 @@ impl Subject {
         code: &LaneCode,
         runs: &[PointRun],
         request: LaneRequest<'_>,
+        tables: &ScanTables<'_>,
     ) -> Result<LaneResult, Cancelled> {
-        let run = || self.run_and_compare(code, runs, request);
+        let run = || self.run_and_compare(code, runs, request, tables);
         if self.has_terms() { allowance::with_second_allowance(run) } else { run() }
     }
 
@@ -44,6 +46,7 @@ impl Subject {
         code: &LaneCode,
         runs: &[PointRun],
         request: LaneRequest<'_>,
+        tables: &ScanTables<'_>,
     ) -> Result<LaneResult, Cancelled> {
         let points: u32 = runs.iter().map(|run| run.length).sum();
         let mut budget = None;
@@ -66,7 +69,7 @@ impl Subject {
         };
         let LaneRequest { inputs, hits_wanted, terms, .. } = request;
         let request = LaneRequest { inputs, hits_wanted, terms, watched: &watched };
-        let mut result = code.run_with(runs, request, &self.comparison.control)?;
+        let mut result = code.run_reading(runs, request, tables, &self.comparison.control)?;
         if watched.is_empty() {
             return Ok(result);
         }

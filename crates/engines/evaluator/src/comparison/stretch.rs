@@ -79,7 +79,8 @@ impl Subject {
     fn contrast_totals(&self, points: &[Vec<i128>], fast: &PointTotals, units: u64) -> Option<Contrast> {
         let own = self.own_loop();
         let mut plain = PointTotals::default();
-        let mut checksum = Some(0);
+        // With real terms, the checksum depends on which definitions are inlined.
+        let mut checksum = (!self.sides.has_reals()).then_some(0);
         self.comparison.evaluate(units, |mut evaluation| {
             for point in points {
                 let found = match own.evaluate(&mut evaluation, self.constants(), point, &[]) {

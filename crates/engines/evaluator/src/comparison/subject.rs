@@ -230,6 +230,9 @@ impl Subject {
         }
         let checksum = self.checksum(fast.point, &plain, fast.covers_filter)?;
         let fast_checksum = fast.checksum.filter(|fast| *fast != checksum)?;
+        if self.sides.has_reals() && self.has_moved_calls(evaluation, fast, &plain)? {
+            return None;
+        }
         Some(Contrast::new(
             format!("other values (checksum {fast_checksum:08x})"),
             format!("{} (checksum {checksum:08x})", listed(&plain.trace)),

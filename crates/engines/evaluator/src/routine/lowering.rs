@@ -14,13 +14,14 @@ mod powers;
 mod reals;
 mod recurrence;
 mod remainder;
+mod reuse;
 mod sides;
 mod totals;
 mod values;
 
 use expression::{
     BinaryOperator, Comparison, Expression, Form, Function, Gate, Goal, LogicFormula, NamedHeader,
-    PostfixStep, Scan, split_last_operand,
+    PostfixStep, Scan, TableRead, split_last_operand,
 };
 use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
@@ -59,6 +60,7 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) scan: &'s Scan,
     pub(crate) constants: &'s [ClosedValue],
     pub(crate) rules: AnswerRules,
+    pub(crate) sides: SideRule,
     pub(crate) variables: &'s [IntegerBounds],
     /// The number of running sums. They take the slots after the variables.
     pub(crate) inputs: usize,
@@ -69,6 +71,10 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) headers: &'s [NamedHeader<'s>],
     /// The budget of exact arithmetic for one point.
     pub(crate) point_units: u64,
+    /// The terms whose values come from tables.
+    pub(crate) reads: &'s [TableRead<'s>],
+    /// Whether the scan has the terms of a function's table, and yields [packed entries](super::PackedEntry).
+    pub(crate) packs_entries: bool,
 }
 
 impl RoutineSource<'_> {
@@ -147,6 +153,15 @@ struct Lowering<'s> {
     point_units: u64,
     is_in_loop: bool,
     steps: usize,
+    reads: &'s [TableRead<'s>],
+    packs_entries: bool,
+    last_observed: Option<Bounded>,
+    /// Whether exact arithmetic keeps the terms that a loop does not change.
+    keeps_terms: bool,
+    /// Those of the open loops.
+    kept: Vec<reuse::KeptTerm>,
+    /// The kept or read terms that are being lowered.
+    open_terms: Vec<*const [PostfixStep]>,
 }
 
 impl<'s> Lowering<'s> {
@@ -162,7 +177,7 @@ impl<'s> Lowering<'s> {
             slots: source.constants.iter().map(wide).collect(),
             constants: source.constants,
             point: Vec::new(),
-            sides: SideRule::of(source.scan),
+            sides: source.sides,
             expectation,
             next_expectation: None,
             is_in_iteration: false,
@@ -173,11 +188,18 @@ impl<'s> Lowering<'s> {
             point_units: source.point_units,
             is_in_loop: false,
             steps: 0,
+            reads: source.reads,
+            packs_entries: source.packs_entries,
+            last_observed: None,
+            keeps_terms: source.scan.dialect.has_general_rewrites(),
+            kept: Vec::new(),
+            open_terms: Vec::new(),
         }
     }
 
     fn routine(&mut self, source: RoutineSource<'s>, part: RoutinePart) -> Option<Routine> {
         let goal = if part == RoutinePart::Whole { source.scan.goal } else { Goal::Holds };
+        let goal = if source.packs_entries { Goal::Sum } else { goal };
         if matches!(goal, Goal::Product | Goal::Last)
             || (part == RoutinePart::Whole && source.scan.header.recurrence.is_some())
         {
@@ -246,6 +268,7 @@ impl<'s> Lowering<'s> {
             return self.contender(value);
         }
         let value = self.integer(value)?;
+        let value = if self.packs_entries { self.packed_entry(&value)? } else { value };
         if scan.body.is_value() {
             self.observe(&value)?;
         }
@@ -289,6 +312,7 @@ impl<'s> Lowering<'s> {
     fn observe(&mut self, value: &Bounded) -> Option<()> {
         if !self.is_in_loop {
             self.builder.push(Instruction::Observe(value.to_operand()?));
+            self.last_observed = Some(value.clone());
         }
         Some(())
     }
@@ -312,10 +336,18 @@ impl<'s> Lowering<'s> {
         self.integer(number)
     }
 
-    fn number(&mut self, steps: &[PostfixStep]) -> Option<Number> {
+    fn number(&mut self, mut steps: &[PostfixStep]) -> Option<Number> {
         let mut stack = Vec::new();
-        for step in steps {
-            self.step(step, &mut stack)?;
+        while let Some(step) = steps.first() {
+            let shared = self.shared_length(steps);
+            let taken = steps.split_off(..shared.unwrap_or(1))?;
+            if shared.is_some() {
+                let value = self.shared_term(taken)?;
+                self.count_step(value.integer_bits())?;
+                stack.push(value.into());
+            } else {
+                self.step(step, &mut stack)?;
+            }
         }
         stack.pop()?.into_number(&mut self.builder)
     }
@@ -491,6 +523,14 @@ impl<'s> Lowering<'s> {
         self.integer(value)
     }
 
+    /// Lowers a branch of an `if`.
+    fn arm(&mut self, arm: &Expression) -> Option<Number> {
+        match self.value(arm)? {
+            value @ Number::Quotient(..) if self.is_in_iteration => self.integer(value).map(Number::Integer),
+            value => self.expected(value),
+        }
+    }
+
     fn form(&mut self, form: &Form) -> Option<Number> {
         match form {
             Form::Let { value, body } => {
@@ -514,21 +554,11 @@ impl<'s> Lowering<'s> {
             }
             Form::If { condition, then, otherwise } => {
                 let condition = self.expression(condition)?;
-                self.choice(&condition, &mut |lowering, is_true| match lowering.value(if is_true {
-                    then
-                } else {
-                    otherwise
-                })? {
-                    value @ Number::Quotient(..) if lowering.is_in_iteration => {
-                        lowering.integer(value).map(Number::Integer)
-                    }
-                    value => lowering.expected(value),
+                self.choice(&condition, &mut |lowering, is_true| {
+                    lowering.arm(if is_true { then } else { otherwise })
                 })
             }
-            Form::Reduce { reducer, header, body } => self.reduce(*reducer, header, body),
-            Form::Iterate { result, start, condition, next } => {
-                self.iterate(*result, start, condition, next).map(Number::Integer)
-            }
+            Form::Reduce { .. } | Form::Iterate { .. } => self.any_loop(form),
             Form::Remainder { dividend, divisor } => self.remainder(dividend, divisor).map(Number::Integer),
             Form::Limit(_) | Form::Hypergeometric { .. } => None,
         }

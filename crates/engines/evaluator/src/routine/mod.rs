@@ -22,14 +22,15 @@ pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
     checksum::{ChecksumKind, FOLD_FACTORS, FoldedChecksum, STATE_FACTOR, STATE_SHIFT, STATE_START},
     code::{
-        BallOperation, FACTORIAL_ARGUMENT_MAX, Instruction, Operand, Operation, Register, Routine,
-        RoutineGate,
+        BallOperation, EntryPart, FACTORIAL_ARGUMENT_MAX, Instruction, NO_ENTRY, Operand, Operation,
+        Register, Routine, RoutineGate,
     },
     linear::{LinearArgument, Progression, SievedCall},
     points::{PointRun, PointTotals},
     sides::{NEARNESS_SCALE, PrecisePoints, SideRule},
 };
 pub(crate) use self::{
+    code::PackedEntry,
     lowering::{Expectation, RoutineSource},
     sides::fraction_words,
 };

@@ -7,14 +7,15 @@
 //! **In a scan [with real terms](Scan::has_real_terms)**, a routine does not know the digits of a side, or even whether it
 //! is exact. There the checksum takes, outside loops:
 //!
-//! - each integer value of a function that [is evidence](expression::Function::is_evidence), except within the gate;
+//! - each integer value of a function that [is evidence](Function::is_evidence), except within the gate, and unless a
+//!   table holds a constant term with that function;
 //! - for each comparison the [size word](crate::ball::size_word) of the lower ends of its sides' first enclosures;
 //! - both sides in full instead, if one is complex, if one is enclosed and those enclosures do not order them, or if the
 //!   point is a [precise one](PrecisePoints). A routine defers all of these.
 //!
 //! A term of a [real record](Scan::seeks_real_record) gives the size word of itself and 0.
 
-use expression::Scan;
+use expression::{Function, PostfixStep, Scan};
 use rug::{Integer, Rational};
 
 pub const NEARNESS_SCALE: u32 = 1 << 12;
@@ -24,7 +25,11 @@ pub enum SideRule {
     /// Up to version 8, every side that is no integer gives a digest.
     Digests,
     Fractions,
-    Reals(PrecisePoints),
+    Reals {
+        precise: PrecisePoints,
+        /// A bit for each function whose call a table may replace.
+        tabulated: u128,
+    },
 }
 
 /// The points whose key is that of the first point of the scan's box. A key is a polynomial in [`Self::FACTOR`] modulo
@@ -40,7 +45,12 @@ impl SideRule {
         if scan.has_real_terms() {
             let mut first = scan.point_at(0);
             first.resize(scan.header.variables.len(), 1);
-            Self::Reals(PrecisePoints { key: PrecisePoints::key_of(&first) })
+            let steps = scan.table_reads(None).into_iter().flat_map(|read| read.steps);
+            let tabulated = steps.fold(0, |bits, step| match step {
+                PostfixStep::Call(function) => bits | function_bit(*function),
+                _ => bits,
+            });
+            Self::Reals { precise: PrecisePoints { key: PrecisePoints::key_of(&first) }, tabulated }
         } else if scan.dialect.has_general_rewrites() {
             Self::Fractions
         } else {
@@ -50,13 +60,24 @@ impl SideRule {
 
     #[must_use]
     pub fn has_reals(self) -> bool {
-        matches!(self, Self::Reals(_))
+        matches!(self, Self::Reals { .. })
+    }
+
+    /// Returns whether the checksum takes the integer values of `function`.
+    #[must_use]
+    pub fn takes_values_of(self, function: Function) -> bool {
+        function.is_evidence()
+            && matches!(self, Self::Reals { tabulated, .. } if tabulated & function_bit(function) == 0)
     }
 
     #[must_use]
     pub fn is_precise_at(self, point: &[i128]) -> bool {
-        matches!(self, Self::Reals(precise) if precise.key == PrecisePoints::key_of(point))
+        matches!(self, Self::Reals { precise, .. } if precise.key == PrecisePoints::key_of(point))
     }
+}
+
+fn function_bit(function: Function) -> u128 {
+    1 << function as u32
 }
 
 impl PrecisePoints {

@@ -29,7 +29,7 @@ const STEPS_MAX: usize = 4096;
 /// A table for each row pays only if rows have about this many points.
 const ROW_POINTS_MIN: u128 = 1 << 9;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Table {
     pub kind: TableKind,
     /// Has the term at each index. Its constants are the first ones of the whole scan, and its variables are the key and
@@ -44,7 +44,7 @@ pub enum TableKind {
     /// A loop as a function of one integer.
     Function,
     /// A reducer over each prefix of its range. The index is the number of values, and the key ends with the first value.
-    /// The last variable of the terms is that of the reducer.
+    /// The last variable of the terms is that of the reducer, and the condition of an `all` is negated.
     Prefixes(Reducer),
 }
 
@@ -163,14 +163,40 @@ impl Scan {
 }
 
 impl Table {
+    /// Returns whether both have the same entries, and number their headers alike.
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        let [one, two] = [&self.terms, &other.terms];
+        // The constants may be too long to compare, and are those of one scan.
+        (self.kind, one.constants.len(), &one.header, &one.body)
+            == (other.kind, two.constants.len(), &two.header, &two.body)
+            && one.headers().len() == two.headers().len()
+    }
+
+    /// Returns the point of the terms that gives the entry at `index`. For prefixes, it is that of the last term.
+    #[must_use]
+    pub fn point(&self, key: &[i128], index: u64) -> Option<Vec<i128>> {
+        let mut point = key.to_vec();
+        let last = match self.kind {
+            TableKind::Prefixes(_) => point.pop()?.checked_add(i128::from(index) - 1)?,
+            TableKind::Constant | TableKind::Function => index.into(),
+        };
+        point.push(last);
+        Some(point)
+    }
+
+    /// Returns whether its terms may be numbers other than integers.
+    #[must_use]
+    pub fn may_have_fractions(&self) -> bool {
+        let Scan { constants, header, body, dialect, .. } = &self.terms;
+        body.is_value() && SlotSets::in_dialect(constants, *dialect).of_body(header, body) == NumberSet::Reals
+    }
+
     /// Returns whether the entries of these prefixes are integers that hardly grow.
     fn has_short_values(&self) -> bool {
-        let Scan { constants, header, body, dialect, .. } = &self.terms;
         match self.kind {
             TableKind::Prefixes(Reducer::Count) => true,
-            TableKind::Prefixes(Reducer::Sum | Reducer::Min | Reducer::Max) => {
-                SlotSets::in_dialect(constants, *dialect).of_body(header, body) != NumberSet::Reals
-            }
+            TableKind::Prefixes(Reducer::Sum | Reducer::Min | Reducer::Max) => !self.may_have_fractions(),
             _ => false,
         }
     }
@@ -180,6 +206,15 @@ impl TableRead<'_> {
     #[must_use]
     pub fn as_loop(&self) -> Option<&Form> {
         as_loop(self.steps)
+    }
+
+    /// Returns the range of a reducer that reads its prefixes, as [`Values::range`] does.
+    #[must_use]
+    pub fn prefix_range(&self) -> Option<(&Expression, &Expression, bool)> {
+        match (self.table.kind, self.as_loop()?) {
+            (TableKind::Prefixes(_), Form::Reduce { header, .. }) => header.variables[0].values.range(),
+            _ => None,
+        }
     }
 
     /// Returns each header of the term, and its copy among the terms of the table.
@@ -375,7 +410,11 @@ impl ReadMaker<'_> {
         let key: Vec<_> =
             (self.context.constants..scope).map(|slot| used.contains(&slot).then(|| to_slot(slot))).collect();
         let header = Header { variables: unnamed_variables(key.len() + 1), ..header.clone() };
-        let table = self.table(TableKind::Prefixes(*reducer), header, body.clone());
+        let mut body = body.clone();
+        if *reducer == Reducer::All {
+            body.formulas.push(LogicFormula::Not(u32::try_from(body.formulas.len() - 1).ok()?));
+        }
+        let table = self.table(TableKind::Prefixes(*reducer), header, body);
         Some(TableRead { steps, table, key, argument: None })
     }
 

@@ -59,7 +59,7 @@ impl Evaluator<'_> {
 
     /// Absorbs the top value, which `function` has given, if it is evidence.
     pub(super) fn absorb_call(&mut self, function: Function) {
-        let value = self.values.last().filter(|_| function.is_evidence());
+        let value = self.values.last().filter(|_| self.sides.takes_values_of(function));
         if let Some(integer) = value.and_then(StackValue::integer) {
             self.evidence.word(integer.to_u128_wrapping());
         }

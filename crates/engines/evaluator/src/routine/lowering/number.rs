@@ -114,6 +114,15 @@ impl Number {
             }
         }
     }
+
+    pub(super) fn parts_mut(&mut self) -> Vec<&mut Bounded> {
+        match self {
+            Self::Integer(part) | Self::Real(Real { ball: part, .. }) => vec![part],
+            Self::Quotient(numerator, denominator) | Self::Fraction(Fraction { numerator, denominator }) => {
+                vec![numerator, denominator]
+            }
+        }
+    }
 }
 
 impl Lowering<'_> {
@@ -169,14 +178,18 @@ impl Lowering<'_> {
             None if self.has_fractions() => self.closed(self.constants.get(slot)?.clone())?,
             None => return None,
         };
-        match &number {
+        self.count_copy(&number);
+        Some(number)
+    }
+
+    pub(super) fn count_copy(&mut self, number: &Number) {
+        match number {
             Number::Fraction(fraction) => self.count_units(fraction.size().copy_units()),
             Number::Real(real) => {
                 self.count_units(self.costs.handling() + real.exact.map_or(0, ExactSize::copy_units));
             }
             Number::Integer(_) | Number::Quotient(..) => {}
         }
-        Some(number)
     }
 
     /// Returns a value that exact arithmetic has computed, and counts the work for its enclosure.

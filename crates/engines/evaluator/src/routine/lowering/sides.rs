@@ -19,7 +19,7 @@ impl Lowering<'_> {
     ) -> Option<Bounded> {
         let left = self.side(left)?;
         let right = self.side(right)?;
-        if let SideRule::Reals(precise) = self.sides
+        if let SideRule::Reals { precise, .. } = self.sides
             && !self.is_in_loop
         {
             self.defer_precise_points(precise)?;
@@ -118,7 +118,7 @@ impl Lowering<'_> {
 
     /// Observes the result of a function if it is evidence. The gate is tested before the point is known.
     pub(super) fn observe_call(&mut self, function: Function, result: &Number) -> Option<()> {
-        let is_evidence = self.sides.has_reals() && function.is_evidence() && !self.point.is_empty();
+        let is_evidence = self.sides.takes_values_of(function) && !self.point.is_empty();
         match result {
             Number::Integer(value) if is_evidence => self.observe(value),
             _ => Some(()),
