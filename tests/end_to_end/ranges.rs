@@ -119,9 +119,9 @@ fn a_job_of_a_billion_tasks_starts_at_once_and_has_a_partial_result() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let before_kib = cluster.coordinator().resident_kib();
-    // The first task decides the first line. The 91 tasks of the second line keep the job running.
+    // The first task refuses the first line. The 91 tasks of the second line keep the job running.
     let text = "name = \"billion\"\nkind = \"expressions\"\n[expressions]\n\
-                check = [\"for n in 0..2^40 * (10^9 - 92): n % 2^40 != 0\", \
+                check = [\"count(n in 0..2^40 * (10^9 - 92): 1 // (n % 2^40) > 0)\", \
                 \"for n in 0..10^14: n^2 % 4 < 2\"]\n";
     let job = cluster.job_file("billion", text);
     let mut client = Process::start(&mut cluster.client(&["submit", job.to_str().expect("UTF-8")]));
@@ -139,5 +139,5 @@ fn a_job_of_a_billion_tasks_starts_at_once_and_has_a_partial_result() {
     let fetched = cluster.run_client(&["result", id, "--out", out.to_str().expect("UTF-8")]);
     assert_eq!(fetched.status.code(), Some(3), "{}", String::from_utf8_lossy(&fetched.stderr));
     let value = std::fs::read_to_string(out.join("value.txt")).expect("the value");
-    assert!(value.starts_with("false ("), "{value}");
+    assert!(value.starts_with("refused (at "), "{value}");
 }

@@ -66,6 +66,29 @@ fn a_cluster_answers_the_lines_in_order_and_both_verifiers_take_the_certificate(
 }
 
 #[test]
+fn searches_with_far_ends_are_answered_and_both_verifiers_take_the_certificate() {
+    let cases = [
+        ("for n in 1..=10^30: n^2 < 10^6", "false (smallest counterexample 1000)"),
+        ("for n in 1..=10^15: n < 3 * 10^6", "false (smallest counterexample 3000000)"),
+        ("for a in [7, 1], b in a..=2^1000: a * b != 77", "false (smallest counterexample a = 7, b = 11)"),
+        ("for n in 0..=10^100: 9 // n != 1", "false (counterexample 5; not every smaller value is settled)"),
+        ("find n in 1..=10^19: sigma(n) == 2*n", "6, 28, 496, …"),
+    ];
+    let lines = cases.map(|(line, _)| line);
+    let text = format!("name = 'far'\nkind = 'expressions'\n[expressions]\nhits = 3\ncheck = {lines:?}\n");
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    let (code, printed) = cluster.submit(&cluster.job_file("far", &text)).wait();
+    assert_eq!(code, Some(0), "{printed}");
+    let value = cluster.results().value;
+    let answers: Vec<&str> = value.lines().filter_map(|line| line.split('\t').next()).collect();
+    assert_eq!(answers, cases.map(|(_, answer)| answer));
+    let out = cluster.folder().join("out");
+    assert_verified(&out);
+    succeeds(&run(command("coordinator").arg("verify").arg(out).arg("--plain")));
+}
+
+#[test]
 fn a_worker_alone_adds_the_stages_itself() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let [job, out] = ["lines.toml", "value.txt"].map(|name| folder.path().join(name));

@@ -74,7 +74,7 @@ pub struct TimeCaveats {
 pub enum NoEstimate {
     #[error("a short measurement showed no progress")]
     NoProgress,
-    #[error("a search has no end, and runs until it is decided")]
+    #[error("a search has no end within reach, and runs until it is decided")]
     OpenRange,
 }
 

@@ -5,7 +5,9 @@
 
 use std::ops::Range;
 
-use crate::{Dialect, Expression, Goal, Header, Scan, ScanSource, StatementTree, TreeRoot, Values};
+use crate::{
+    Dialect, Expression, Goal, Header, RangeVariable, Scan, ScanSource, StatementTree, TreeRoot, Values,
+};
 
 /// Where a search stands in its statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -139,6 +141,12 @@ impl SearchRest<'_> {
 
     /// Makes the body false at the points of the first row that precede `point`.
     fn without_earlier_hits(&self, text: &str, at: usize, header: &Header, point: &[i128]) -> Option<String> {
+        // The later values of a list need not be greater.
+        let is_unordered =
+            |variable: &RangeVariable| matches!(variable.values, Values::Digits { .. } | Values::List(_));
+        if header.variables.iter().take(point.len()).any(is_unordered) {
+            return None;
+        }
         let mut pairs = header.variables.iter().map(|variable| &variable.name).zip(point).rev();
         let last = pairs.next().map(|(name, value)| format!("{name} >= {value}"))?;
         let is_later = pairs.fold(last, |inner, (name, value)| {

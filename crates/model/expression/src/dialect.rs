@@ -29,6 +29,11 @@ impl Dialect {
         self >= Self::Analysis
     }
 
+    /// Returns whether the ranges of a search may end anywhere.
+    pub(crate) fn has_far_ends(self) -> bool {
+        self >= Self::JobNames
+    }
+
     pub(crate) fn has_job_names(self) -> bool {
         self >= Self::JobNames
     }

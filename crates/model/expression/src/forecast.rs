@@ -2,7 +2,7 @@
 //! depends on these estimates.
 
 use crate::{
-    Dialect, Expression, Form, Function, ParseError, PostfixStep, Statement, Values,
+    Dialect, Expression, Form, Function, ParseError, PostfixStep, RangeVariable, Statement, Values,
     folding::{ConstantBounds, FoldFault, fold, fold_constants},
     parse_scan,
     parts::{forms_outside_limits, with_inner},
@@ -42,6 +42,7 @@ pub struct ExpectedScan {
     pub scan: Scan,
     /// Whether it is cut from the text. Otherwise the workers request it.
     pub is_static: bool,
+    /// Whether it is a search with a far end, or with none.
     pub is_open: bool,
     /// If false, it is shared only if it proves too long for one worker.
     pub is_certain: bool,
@@ -53,7 +54,7 @@ pub struct ExpectedScan {
 /// Returns a [`ParseError`] for the first error in `text`.
 pub fn sharing_of(text: &str) -> Result<StatementSharing, ParseError> {
     let shared = |scans| Ok(StatementSharing { scans, obstacle: None });
-    if let Some(scan) = parse_scan(text, Dialect::default())? {
+    if let Some(scan) = parse_scan(text, Dialect::default())?.filter(|scan| !scan.is_far()) {
         return shared(vec![ExpectedScan { scan, is_static: true, is_open: false, is_certain: true }]);
     }
     let source = ScanSource::parse(text)?;
@@ -96,16 +97,28 @@ fn expected_reducer(source: &ScanSource, site: &ReducerSite<'_>) -> Result<Expec
             "its `{name}` has only about {points} values, which one worker takes unless they are slow"
         ));
     }
-    Ok(ExpectedScan { is_certain: (CERTAIN_POINTS_MIN..u128::MAX).contains(&points), ..expected(scan) })
+    let expected = expected(scan);
+    let is_certain = !expected.is_open && (CERTAIN_POINTS_MIN..u128::MAX).contains(&points);
+    Ok(ExpectedScan { is_certain, ..expected })
 }
 
 fn expected(mut scan: Scan) -> ExpectedScan {
     let known = fold_constants(&scan.constants);
     scan.box_sides = box_sides(&scan.header, &known);
+    let has_far_end = |variable: &RangeVariable| {
+        variable.values.range().is_some_and(|(first, end, _)| match fold(end, &known) {
+            Ok(end) => {
+                fold(first, &known).is_ok_and(|first| first < end && scan.is_far_with(end.abs_diff(first)))
+            }
+            Err(fault) => fault == FoldFault::Overflow && scan.may_be_far(),
+        })
+    };
+    let is_open = !scan.has_end() || scan.is_far() || scan.header.variables.iter().any(has_far_end);
     scan.box_sides.truncate(scan.sides_max());
-    let mut is_open = false;
-    if let Values::Open { first } = &scan.header.variables[0].values {
-        is_open = true;
+    if let Values::Open { first } | Values::Range { first, .. } = &scan.header.variables[0].values
+        && is_open
+        && scan.box_sides.is_empty()
+    {
         let first = fold(first, &known).ok();
         scan.box_sides.extend(first.map(|first| first..=first.saturating_add(OPEN_SIDE_SPAN.into())));
     }

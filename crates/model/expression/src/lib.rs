@@ -120,7 +120,8 @@ pub fn needs_later_dialect(text: &str, dialect: Dialect) -> bool {
         && parses(Dialect::default())
 }
 
-/// Parses a statement, and returns it as a scan if a plan cuts it into tasks from its text alone.
+/// Parses a statement, and returns it as a scan if a plan cuts it into tasks from its text alone, unless it
+/// [is far](Scan::is_far).
 ///
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.
@@ -128,9 +129,7 @@ pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseErr
     let StatementParts { constants, rest_start, rest } =
         run_in(text, dialect, NameScope::default(), statement)?;
     Ok(match rest {
-        Statement::Range(range) => {
-            Some(Scan { dialect, ..Scan::of_range(&range.variable, range.first..=range.last, range.body) })
-        }
+        Statement::Range(range) => Some(range.scan(dialect)),
         Statement::Scan(scan) => (!dialect.has_searches() || scan.is_static()).then_some(*scan),
         Statement::Plain(expression) => PlainStatement {
             text,

@@ -79,7 +79,14 @@ impl ScanSource {
             Statement::Scan(scan) => scan.constants.clone(),
             _ => parts.constants.clone(),
         };
-        Ok(Self { dialect, constants, statement: parts.joined() })
+        let mut statement = parts.joined();
+        if let Statement::Range(range) = &statement
+            && let scan = range.clone().scan(dialect)
+            && scan.is_far()
+        {
+            statement = Statement::Scan(Box::new(scan));
+        }
+        Ok(Self { dialect, constants, statement })
     }
 
     #[must_use]

@@ -5,7 +5,7 @@ use std::ops::Range;
 use winnow::stream::Location;
 
 use crate::{
-    BinaryOperator, ErrorKind, Expression, Form, LogicFormula, PostfixStep, Term, Values,
+    BinaryOperator, Dialect, ErrorKind, Expression, Form, LogicFormula, PostfixStep, Term, Values,
     folding::{ConstantBounds, FoldFault, Folded, fold, fold_constants},
     grammar::binding::binding,
     grammar::complete_expression,
@@ -36,6 +36,12 @@ pub struct RangeStatement {
     pub body_span: Range<usize>,
     /// Always boolean.
     pub body: Expression,
+}
+
+impl RangeStatement {
+    pub(crate) fn scan(self, dialect: Dialect) -> Scan {
+        Scan { dialect, ..Scan::of_range(&self.variable, self.first..=self.last, self.body) }
+    }
 }
 
 impl Statement {
@@ -122,7 +128,8 @@ fn check_bounds(input: &mut ParserInput<'_>, located: &LocatedHeader, known: &[F
         }
         for (bound, span) in variable.values.parts().into_iter().zip([&spans.first, &spans.end]) {
             let value = fold(bound, known);
-            if value == Err(FoldFault::Overflow) {
+            let may_be_far = *span == spans.end && input.state.dialect.has_far_ends();
+            if value == Err(FoldFault::Overflow) && !may_be_far {
                 let message = "the bound of a range must lie between -2^127 and 2^127 - 1, and so must every step \
                                on the way to it";
                 return fail(ErrorKind::Syntax, span.clone(), message.to_owned());

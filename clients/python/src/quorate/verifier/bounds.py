@@ -135,7 +135,7 @@ def _cut_prefixes(lines: Lines, outcome: Callable[[int], Outcome]) -> Iterator[t
 
 def _requested_prefix(request: list[Any], recorded: Iterator[tuple[Action, list[Outcome]]], text: str, keys: Keys) -> _Prefix | None:
     """Follow the recorded steps of a line as long as they are the derived ones. Return its last scan if it is unfinished."""
-    steps = line_steps(request, keys)
+    steps = line_steps(request, text, keys)
     derived = next(steps, None)
     prefix = None
     part = 1

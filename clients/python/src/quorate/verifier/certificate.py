@@ -453,7 +453,7 @@ def check_stages(job: Job, held: dict[int, bytes]) -> str:
     if job.state in ("reconciled", "incomplete"):
         recorded.append((len(job.tasks), None))
     search: Search | None = None
-    lines = WaitingLines(job.lines.keys, job.lines.requesting, job.lines.looking) if job.lines else None
+    lines = WaitingLines(job.lines.keys, job.lines.texts, job.lines.requesting, job.lines.looking) if job.lines else None
     first_read = job.lines.read_tasks() if job.lines else set()
     before: Stage | None = None
     start = 0

@@ -6,7 +6,7 @@ from collections.abc import Generator
 from typing import Any, NamedTuple
 
 from .encoding import Fault, demand, encode
-from .scans import LONG_SCAN_TASKS, TASK_POSITIONS_MAX, Keys
+from .scans import LONG_SCAN_TASKS, NEAR_POSITIONS_MAX, TASK_POSITIONS_MAX, Keys, has_end
 from .search import Outcome
 from .series import Task, wide
 from .totals import Block, added_sums, known_scan
@@ -14,11 +14,13 @@ from .totals import Block, added_sums, known_scan
 LINE_STAGES_MAX = 4096
 LOOKING_ON_SINCE = 9
 """The first version of answers in which a `for` looks on after a refusal."""
+_FAR_ENDS_SINCE = 9
 _STAGE_BYTES_MAX = 1 << 20
 _STAGE_TASKS_MAX = 1 << 20
 _STEP_BYTES_MAX = 2 << 20
 _REQUESTS_MAX = 64
 _POSITIONS_MAX = 1 << 60
+_SEARCH_POSITIONS_MAX = 1 << 64
 _TASK_UNITS = 1 << 30
 _FIRST_SEARCH_UNITS = 1 << 24
 _SEARCH_TASKS_MIN = 8
@@ -146,9 +148,10 @@ def task_count(action: Action) -> int:
 class WaitingLines:
     """The lines that have requested a scan or look on after a refusal, and have no answer yet."""
 
-    def __init__(self, keys: Keys, requesting: dict[int, list[tuple[int, int]]], looking: list[LookingLine]) -> None:
+    def __init__(self, keys: Keys, texts: list[str], requesting: dict[int, list[tuple[int, int]]], looking: list[LookingLine]) -> None:
         """`requesting` has, by task, the place in that batch and the number in the job of each line that may request."""
         self._keys = keys
+        self._texts = texts
         self._requesting = requesting
         self._looking = looking
         self._lines: dict[int, Steps] = {}
@@ -174,7 +177,7 @@ class WaitingLines:
             answers = (outcomes[index] or {}).get("Answers", [])
             for place, line in lines:
                 if place < len(answers) and "Needs" in answers[place]:
-                    self._lines[line] = line_steps(answers[place]["Needs"], self._keys)
+                    self._lines[line] = line_steps(answers[place]["Needs"], self._texts[line], self._keys)
                     self._advance(line, None)
 
     def _take_scans(self, outcomes: list[Outcome]) -> None:
@@ -209,13 +212,13 @@ class WaitingLines:
             self._actions[line] = action
 
 
-def line_steps(first_request: list[Any], keys: Keys) -> Steps:
+def line_steps(first_request: list[Any], text: str, keys: Keys) -> Steps:
     """Yield the steps of a line that has requested a scan."""
     request = Request(*first_request)
     known: list[Any] = []
     while len(known) < _REQUESTS_MAX:
         blocks = yield from _scan_steps(request, keys)
-        if blocks and request.form == "for" and not request.is_open and keys.answers >= LOOKING_ON_SINCE:
+        if blocks and request.form == "for" and keys.answers >= LOOKING_ON_SINCE and has_end(text, keys.dialect):
             yield from _look_on_steps(list(request), request.box, blocks[-1].end)
         if blocks is None or request.header is None:
             break
@@ -248,7 +251,7 @@ def _scan_steps(request: Request, keys: Keys) -> Steps:
     blocks: list[Block] = []
     carried: list[Any] = []
     first = 0
-    while first < min(positions, _POSITIONS_MAX):
+    while first < _scanned_positions(request, keys):
         stretch = _stretch(request, first, keys)
         parts = stretch.parts()
         starts = [carried]
@@ -279,11 +282,17 @@ def _scan_steps(request: Request, keys: Keys) -> Steps:
     return blocks if first == positions and not request.is_open else None
 
 
+def _scanned_positions(request: Request, keys: Keys) -> int:
+    """Count the positions that are scanned at most."""
+    return min(request.positions, _SEARCH_POSITIONS_MAX if keys.answers >= _FAR_ENDS_SINCE else _POSITIONS_MAX)
+
+
 def _stretch(request: Request, first: int, keys: Keys) -> Span:
     """Return the positions from `first` on that are scanned before any later one, and cut them into tasks."""
     units = max(request.position_units, 1)
     task_positions = -(-_TASK_UNITS // units)
-    is_endless = request.is_open or request.positions > _POSITIONS_MAX
+    has_far_ends = keys.answers >= _FAR_ENDS_SINCE
+    is_endless = request.is_open or request.positions > (NEAR_POSITIONS_MAX if has_far_ends else _POSITIONS_MAX)
     growth = tasks_min = 1
     if request.may_end_early and request.form == "find":
         least = _FIRST_FIND_POSITIONS
@@ -291,13 +300,15 @@ def _stretch(request: Request, first: int, keys: Keys) -> Span:
         least = -(-_FIRST_SEARCH_UNITS // units)
         growth = 3
         tasks_min = _SEARCH_TASKS_MIN
+    elif request.may_end_early and request.passes == "RunningSums" and has_far_ends and (keys.tasks or 1) > 1:
+        least = -(-_FIRST_SEARCH_UNITS // units)
     elif request.passes == "InOrder" or (request.may_end_early and request.passes == "RunningSums"):
         least = task_positions
     else:
         least = _POSITIONS_MAX
     lead_in = number_of(request.lead_in)
     counted = max(first - lead_in, 0)
-    length = min(lead_in + counted + max(least, growth * counted), request.positions, _POSITIONS_MAX) - first
+    length = min(lead_in + counted + max(least, growth * counted), _scanned_positions(request, keys), first + _POSITIONS_MAX) - first
     if request.passes == "InOrder":
         length = min(length, TASK_POSITIONS_MAX)
         wanted = 1

@@ -24,6 +24,9 @@ TASKS_MAX = 10**7
 """This verifier holds all tasks in memory."""
 TASK_POSITIONS_MAX = 1 << 40
 LONG_SCAN_TASKS = 200
+NEAR_POSITIONS_MAX = LONG_SCAN_TASKS * TASK_POSITIONS_MAX
+"""A longer search that one point may decide grows in stages."""
+_COUNTED_POSITIONS_MAX = 1 << 60
 _SIZES_MIN = {"count": 1, "product": 1 << 22, **dict.fromkeys(["sum", "min", "max", *STOPPING_REDUCERS], 1 << 14)}
 _POSITION_POINTS_MAX = 1 << 20
 _SMALL_VALUE_MAX = 1 << 12
@@ -63,14 +66,18 @@ def scan_of(text: str, dialect: Dialect) -> Scan | None:
     known: list[Folded] = []
     for constant in head.constants:
         known.append(fold(constant, known))
-    check_bounds(head.header, known)
+    has_far_ends = dialect >= Dialect.JOB_NAMES
+    check_bounds(head.header, known, has_far_ends=has_far_ends)
     body = parser.body(head)
     has_searches = dialect >= Dialect.SEARCHES
     if has_searches and head.reducers - {ANALYSIS}:
         return None
     if head.search:
+        sides = _box(head.header, known)
+        if has_far_ends and _positions(sides) > (NEAR_POSITIONS_MAX if head.search == "for" else _COUNTED_POSITIONS_MAX):
+            return None
         is_static = not has_searches or _is_static(head.header, parser.reducers(), known)
-        return Scan(_box(head.header, known), head.search, [variable.name for variable in head.header]) if is_static else None
+        return Scan(sides, head.search, [variable.name for variable in head.header]) if is_static else None
     if body.sides is None:
         return _shared_reducer(body, head, known, has_searches=has_searches)
     left, right = body.sides
@@ -91,9 +98,14 @@ def is_whole_reducer(text: str, name: str, dialect: Dialect) -> bool:
     return not head.search and not head.reducers and _reducer_of(parser.body(head), name) is not None
 
 
-def check_bounds(header: list[Variable], known: list[Folded]) -> None:
+def has_end(text: str, dialect: Dialect) -> bool:
+    """Say whether each range in the header of a `for` has an end."""
+    return all(variable.end or not variable.first for variable in Parser(text, {}, dialect).head().header)
+
+
+def check_bounds(header: list[Variable], known: list[Folded], *, has_far_ends: bool = False) -> None:
     """Refuse a `for` or a `find` with a constant bound that is too large, or with an empty constant range."""
-    bounds = [bound for variable in header for bound in (variable.first, variable.end) if bound]
+    bounds = [bound for variable in header for bound in (variable.first, None if has_far_ends else variable.end) if bound]
     require(all(fold(bound, known) != Unknown.OVERFLOW for bound in bounds))
     require(not _has_empty_range(header, known))
 
@@ -135,7 +147,7 @@ def _shared_reducer(term: Term, head: Head, known: list[Folded], *, has_searches
         (size >= _SIZES_MIN[name] or is_one_term)
         and not _has_empty_range(header, known)
         and (not has_searches or _is_static(header, inner, known))
-        and (name not in STOPPING_REDUCERS or _positions(sides) <= LONG_SCAN_TASKS * TASK_POSITIONS_MAX)
+        and (name not in STOPPING_REDUCERS or _positions(sides) <= NEAR_POSITIONS_MAX)
         and (body.is_truth or is_integer(body, header, head.constants, known))
     )
     return Scan(sides, name, [variable.name for variable in header]) if is_shared and sides else None

@@ -265,7 +265,11 @@ fn fast_values(values: &VariableValues) -> String {
 fn plain_values(values: &reference::VariableValues) -> String {
     match values {
         reference::VariableValues::Range { first, last } => {
-            match last.clone().unwrap_or_else(|| i128::MAX.into()) {
+            match last
+                .clone()
+                .filter(|last| *last < i128::MAX || last < first)
+                .unwrap_or_else(|| i128::MAX.into())
+            {
                 last if last < *first => "no inner values".to_owned(),
                 last => format!("the inner values {first}..={last}"),
             }

@@ -40,6 +40,11 @@ impl PrintedAnswer<'_> {
         let is_missing = ["refused", "undecided", "needs"].iter().any(|word| self.answer.starts_with(word));
         !is_missing && !self.answer.contains("probabl")
     }
+
+    /// Returns whether a `find` claims only its first hits.
+    fn ends_at_last_hit(&self) -> bool {
+        self.notes.starts_with("the search has ended after")
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -136,7 +141,11 @@ impl<'a> PlainCheck<'a> {
         let is_cancelled = || control.check().is_err();
         let mut evaluation =
             Evaluation::new(Limits { work_units, precision_bits: bits, is_cancelled: &is_cancelled });
-        let answer = evaluation.answer(&self.tree, self.listed_hits().len().max(1))?;
+        let answer = evaluation.answer_with(
+            &self.tree,
+            self.listed_hits().len().max(1),
+            self.printed.ends_at_last_hit(),
+        )?;
         Ok((answer, std::mem::take(evaluation.trace())))
     }
 
@@ -215,6 +224,7 @@ impl<'a> PlainCheck<'a> {
         let noted = self.printed.notes.split_once(" in all").map(|(count, _)| count.replace(',', ""));
         let is_complete = !self.printed.answer.ends_with('…');
         is_open
+            || self.printed.ends_at_last_hit()
             || (noted.is_none_or(|noted| integers(&noted) == [count.to_string()])
                 && is_complete == (self.listed_hits().len() as u64 == count))
     }

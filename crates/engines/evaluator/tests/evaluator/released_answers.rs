@@ -23,9 +23,9 @@ const RELEASED: [Version; 6] =
 
 /// The answer to a statement, and what stands beside it.
 #[derive(Debug, PartialEq, Eq)]
-struct Asked {
-    answer: String,
-    note: String,
+pub(crate) struct Asked {
+    pub(crate) answer: String,
+    pub(crate) note: String,
 }
 
 fn outcome(task: &Task, answers: Version) -> Outcome {
@@ -51,7 +51,7 @@ fn outcome(task: &Task, answers: Version) -> Outcome {
 }
 
 /// `keys` are further lines of the job file. Returns `None` if the version does not take the job.
-fn ask_in(answers: Version, keys: &str, statement: &str) -> Option<Asked> {
+pub(crate) fn ask_in(answers: Version, keys: &str, statement: &str) -> Option<Asked> {
     let text = format!("name = 'n'\nkind = 'expressions'\n[expressions]\n{keys}\ncheck = ['{statement}']");
     let plan = Plan::with_version(&JobSpec::parse(&text).unwrap(), None, answers).ok()?;
     let mut assembler = ResultAssembler::new(&plan);
@@ -67,12 +67,12 @@ fn ask_in(answers: Version, keys: &str, statement: &str) -> Option<Asked> {
     Some(Asked { answer: columns.next().unwrap(), note: columns.nth(1).unwrap_or_default() })
 }
 
-fn ask(statement: &str) -> Asked {
+pub(crate) fn ask(statement: &str) -> Asked {
     ask_in(Version::NEWEST, "", statement).unwrap()
 }
 
 /// Asserts each answer with the default cut, and with several tasks.
-fn assert_answers(cases: &[(&str, &str)]) {
+pub(crate) fn assert_answers(cases: &[(&str, &str)]) {
     for (statement, expected) in cases {
         for keys in ["", "tasks = 3"] {
             assert_eq!(

@@ -34,6 +34,19 @@ impl Evaluation<'_> {
     /// # Errors
     /// As for [`Evaluation::value`].
     pub fn answer(&mut self, statement: &StatementTree, listed_max: usize) -> Result<Answer> {
+        self.answer_with(statement, listed_max, false)
+    }
+
+    /// Like [`Evaluation::answer`]. With `ends_at_last_hit`, a `find` ends there even if its range has an end.
+    ///
+    /// # Errors
+    /// As for [`Evaluation::value`].
+    pub fn answer_with(
+        &mut self,
+        statement: &StatementTree,
+        listed_max: usize,
+        ends_at_last_hit: bool,
+    ) -> Result<Answer> {
         for constant in &statement.constants {
             let value = self.value(constant)?;
             self.bind(Ok(value));
@@ -49,9 +62,9 @@ impl Evaluation<'_> {
                     is_smallest: found.gap.is_none(),
                 }))
             }
-            TreeRoot::Find { header, body } => {
-                self.in_loop(|evaluation, turns| evaluation.find(header, body, listed_max, turns))
-            }
+            TreeRoot::Find { header, body } => self.in_loop(|evaluation, turns| {
+                evaluation.find(header, body, listed_max, ends_at_last_hit, turns)
+            }),
         }
     }
 
@@ -76,10 +89,11 @@ impl Evaluation<'_> {
         header: &Header,
         body: &Expression,
         listed_max: usize,
+        ends_at_last_hit: bool,
         turns: &mut u64,
     ) -> Result<Answer> {
         let scope = self.variables.len();
-        let is_open = matches!(header.variables[0].values, Values::Open { .. });
+        let is_open = ends_at_last_hit || matches!(header.variables[0].values, Values::Open { .. });
         let mut listed = Vec::new();
         let mut count = 0;
         self.walk(header, false, turns, &mut |evaluation, passed| {

@@ -4,6 +4,7 @@
 //! and a *position* is the index of a point of that box, in the order of the statement. Tasks and blocks are ranges of
 //! positions. All values of the remaining variables belong to the position of the leading ones.
 
+mod far;
 mod gate;
 mod integral;
 mod kernel;

@@ -281,7 +281,7 @@ fn a_faulty_form_is_rejected_with_a_reason() {
         ("for a in 1..9, a in 1..9: a > 0", "`a` is named twice"),
         ("for a in 1..9, b in 4..4: a > 0", "from 4 to 4 holds no value"),
         ("let m = 3: find n in m..=2: n > 0", "from 3 to 2 holds no value"),
-        ("let m = 2^127: find n in 1..m: n > 0", "must lie between -2^127"),
+        ("let m = 2^127: find n in -m..1: n > 0", "must lie between -2^127"),
         ("1 + find n in 1..9: n > 0", "`find` may only stand at the start"),
         ("sum(k in 1..9, k^2)", "write `:` before the body"),
         ("if(1 < 2, 3)", "as in `if(n < 0, -n, n)`"),

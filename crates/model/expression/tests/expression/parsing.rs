@@ -161,11 +161,11 @@ fn an_invalid_range_is_rejected_with_a_reason() {
         ("for n in 5..5: n == n", "the range from 5 to 5 holds no value; swap or widen its bounds"),
         ("for n in 1..=n: n == n", "`n` is no known constant or variable"),
         (
-            "for n in 1..=2^127: n == n",
+            "for n in 2^127..=2^128: n == n",
             "the bound of a range must lie between -2^127 and 2^127 - 1, and so must every step on the way to it",
         ),
         (
-            "for n in 1..=9^9^9: n == n",
+            "for n in -9^9^9..=1: n == n",
             "the bound of a range must lie between -2^127 and 2^127 - 1, and so must every step on the way to it",
         ),
         ("for pi in 1..=2: 1 == 1", "`pi` already has a meaning; choose another name for the variable"),

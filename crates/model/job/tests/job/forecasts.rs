@@ -36,6 +36,9 @@ fn a_statement_is_told_to_be_shared_sieved_and_run_on_a_gpu_or_else_why_not() {
             "one task after another",
         ),
         ("first(n in 1..: n^2 % 1000003 == 2)", (None, false, true), "grows by stages"),
+        ("first(n in 1..=10^30: n^2 % 1000003 == 2)", (None, false, true), "grows by stages"),
+        ("for n in 1..=10^30: n^2 < 10^6", (Some(true), false, true), "grows by stages"),
+        ("for n in 1..=10^100: n^2 < 10^6", (Some(true), false, true), "grows by stages"),
     ] {
         let StatementForecast { shared, sieved, gpu, notes, .. } = forecast(line);
         assert_eq!((shared, sieved, gpu), expected, "{line}: {notes:?}");

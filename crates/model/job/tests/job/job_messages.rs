@@ -149,11 +149,11 @@ const EXPRESSIONS: &[Case] = &[
         "j:4:8: `file` is `/etc/passwd`; write a path relative to the job file's directory, with `/` between names and without `..`, of at most 1024 bytes",
     ),
     (
-        "check = [\"for n in 1..=10^22: n == n\"]\n",
+        "check = [\"count(n in 1..=10^22: n == n)\"]\n",
         "j:4:11: the range has 10000000000000000000000 values, which is more than 1000000000 tasks of 1099511627776 values; split it into several jobs",
     ),
     (
-        "check = [\"for a in 1..=2^64, b in 1..=2^64: a != b\"]\n",
+        "check = [\"count(a in 1..=2^64, b in 1..=2^64: a != b)\"]\n",
         "j:4:11: the range has at least 2^128 values, which is more than 1000000000 tasks of 1099511627776 values; split it into several jobs",
     ),
     (

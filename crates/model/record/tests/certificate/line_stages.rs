@@ -180,6 +180,8 @@ fn answer(text: &str, batch: &Batch) -> Answer {
     let long_end = [30, 17].into_iter().find(|digits| text.contains(&format!("=10^{digits}")));
     let closed_end = long_end.map_or(LAST_VALUE, |digits| 10_i128.pow(digits));
     let last = if is_open { 1 + i128::from(OPEN_SIDE_SPAN) } else { closed_end };
+    let is_shortened = text.contains("=10^100");
+    let last = if is_shortened { HIT - 1 } else { last };
     let scan = ScanRequest::scan_without_sides(&source, header, &[]).expect("a scan");
     let summary = ScanSummary::of(&scan.with_sides(vec![1..=last], 0).expect("a box"));
     Answer::Needs(Box::new(ScanRequest {
@@ -187,7 +189,7 @@ fn answer(text: &str, batch: &Batch) -> Answer {
         captured: Vec::new(),
         sides: vec![(1, last)],
         hulls: 0,
-        is_open,
+        is_open: is_open || is_shortened,
         lead_in: if text == MERTENS { 2999 } else { 0 },
         position_units: POSITION_UNITS,
         summary,
@@ -399,6 +401,14 @@ fn both_verifiers_derive_the_step_that_looks_on_after_a_refusal() {
             true
         });
     }
+}
+
+#[test]
+#[ignore = "ci: needs Python"]
+fn a_far_search_that_runs_out_of_positions_is_refused() {
+    let lines = "for n in 1..=10^100: n > 0\nfind n in 1..=10^100: n < 0\nnot exists(n in 1..=10^100: n < 0)";
+    let refusal = "refused: the search has found no end within the limit of 4,999 values";
+    assert_eq!(GrowingJob::of(lines).answers(JobState::Reconciled), [refusal; 3]);
 }
 
 #[test]

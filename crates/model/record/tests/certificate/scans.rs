@@ -164,8 +164,12 @@ fn python_follows_the_limits_of_a_plan() {
         ("", chained(127), true),
         ("", chained(128), false),
         ("", "for n in 1..=300 * 2^40: n > 0".to_owned(), true),
-        ("", "for n in 1..=10^22: n > 0".to_owned(), false),
-        ("", "for n in 1..=2^127: n > 0".to_owned(), false),
+        ("", "for n in 1..=200 * 2^40: n > 0".to_owned(), true),
+        ("", "find n in 1..=300 * 2^40: n > 0".to_owned(), true),
+        ("", "find n in 0..=2^60: n > 0".to_owned(), true),
+        ("", "count(n in 1..=10^22: n > 0)".to_owned(), false),
+        ("", "for n in 1..=2^127: n > 0".to_owned(), true),
+        ("", "for n in -2^200..=1: n > 0".to_owned(), false),
         ("", "let a = 1".to_owned(), false),
         ("", "let a = 1\n(a < 2) + 1".to_owned(), false),
         ("", "\u{1c}1".to_owned(), false),
@@ -175,6 +179,8 @@ fn python_follows_the_limits_of_a_plan() {
     ] {
         assert_eq!(assert_judged_alike(keys, &lines, Version::NEWEST), is_valid, "{keys} {lines:.80}");
     }
+    assert!(assert_judged_alike("", "for n in 1..=300 * 2^40: n > 0", Version::Eighth));
+    assert!(!assert_judged_alike("", "for n in 1..=2^127: n > 0", Version::Eighth));
     assert!(!assert_judged_alike("work = 1", "1", Version::BEFORE_SCANS));
 }
 

@@ -30,7 +30,7 @@ pub(super) fn plain_request(
     control: &Control,
 ) -> Result<Option<ScanRequest>, EvalStop> {
     let scan = scan.clone().with_plain_sums();
-    let request = sides::plan(scan.clone(), None, captured.to_vec(), rules, control)?.request;
+    let request = sides::plan(scan.clone(), None, captured.to_vec(), None, rules, control)?.request;
     let is_box = request.sides.len() == scan.header.variables.len() && request.hulls == 0;
     let is_small = |end: i128| end.unsigned_abs() <= SMALL_VALUE_MAX;
     if !is_box || request.sides.iter().all(|(first, last)| is_small(*first) && is_small(*last)) {

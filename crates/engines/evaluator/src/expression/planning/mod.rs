@@ -1,5 +1,6 @@
 //! Plans the box of a scan that a line requests.
 
+mod beginning;
 mod history;
 mod reach;
 mod sides;
@@ -8,6 +9,7 @@ use arithmetic::control::Control;
 use expression::{Scan, ScanSource};
 use job::expressions::{ScanRequest, ScanValue};
 
+use self::beginning::Beginning;
 use super::{
     requests::{PlannedScan, ScanPlanner},
     rules::AnswerRules,
@@ -26,8 +28,14 @@ impl ScanPlanner for BoxPlanner {
         rules: AnswerRules,
         control: &Control,
     ) -> Result<PlannedScan, EvalStop> {
-        let scan = reach::with_chosen_sums(scan, &captured, rules, control)?;
-        sides::plan(scan, header, captured, rules, control)
+        let beginning = Beginning::of(&scan, &captured, rules, control)?;
+        // Carried sums would keep a long inner range from being a side.
+        let scan = if beginning.as_ref().is_some_and(|beginning| beginning.long_variable.is_some()) {
+            scan.with_uncarried_sums()
+        } else {
+            reach::with_chosen_sums(scan, &captured, rules, control)?
+        };
+        sides::plan(scan, header, captured, beginning.as_ref(), rules, control)
     }
 
     fn statement(

@@ -24,7 +24,7 @@ const PROBE_UNITS: u64 = 1 << 26;
 const VALUE_UNITS: u64 = 1 << 10;
 /// A point is near the end if at most one in so many terms of the range lies after it.
 const LATER_TERMS_SHARE: i128 = 4;
-/// A range without an end is tried as if it had so many values.
+/// A range with a far end, or with none, is tried as if it had so many values.
 const OPEN_VALUES: i128 = 1 << 20;
 /// A `for` may be false early, so no pass may add up terms ahead of it that cost more than this.
 const EAGER_TERM_UNITS_MAX: u64 = 1 << 20;
@@ -163,7 +163,8 @@ impl Prober<'_> {
     /// Returns the values of the variable `index` that are near the end.
     fn late_values(&self, index: usize, values: RangeInclusive<i128>) -> RangeInclusive<i128> {
         let (first, mut last) = values.into_inner();
-        if last > first && last.abs_diff(first) > u128::from(OPEN_SIDE_SPAN) {
+        let span = last.abs_diff(first);
+        if last > first && (span > u128::from(OPEN_SIDE_SPAN) || self.scan.is_far_with(span)) {
             last = first + OPEN_VALUES;
         }
         if index != self.running.variable {

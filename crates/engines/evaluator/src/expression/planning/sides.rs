@@ -4,14 +4,19 @@
 //! *hull* as a side, which holds its values at every position of that box. The variable of carried sums gets a hull that
 //! begins with their first term, so that the cluster shares this *lead-in*. It gets none if one task adds up the lead-in
 //! quickly, or if that is too long for any cluster.
+//!
+//! The box of a far search may have only the first points. Its request is then open, so that no answer speaks of the rest.
 
 use std::ops::RangeInclusive;
 
 use arithmetic::control::{Cancelled, Control};
 use expression::{Goal, OPEN_SIDE_SPAN, Scan, Values};
 use job::expressions::{ScanRequest, ScanSummary, ScanValue};
-use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, TASK_SCAN_VALUES_MAX, WORK_UNITS_MAX};
+use wire::limits::{
+    RANGE_VALUE_WORK_UNITS_MAX, REQUESTED_POSITIONS_MAX, TASK_SCAN_VALUES_MAX, WORK_UNITS_MAX,
+};
 
+use super::beginning::Beginning;
 use crate::expression::{
     point::{PointEvaluator, PointRules, SUM_TERMS_MAX, VariableValues},
     requests::PlannedScan,
@@ -40,6 +45,8 @@ struct BoxPlan {
     lead_in: u128,
     /// Whether the values of a variable are refused, as they are if they do not fit a point.
     has_refusal: bool,
+    /// Whether the first point of a search is known, so that a box may leave out the points far behind it.
+    may_be_shortened: bool,
 }
 
 /// `scan` has no sides, and belongs to `header` and `captured`.
@@ -47,6 +54,7 @@ pub(super) fn plan(
     scan: Scan,
     header: Option<u32>,
     captured: Vec<Option<ScanValue>>,
+    beginning: Option<&Beginning>,
     rules: AnswerRules,
     control: &Control,
 ) -> Result<PlannedScan, EvalStop> {
@@ -56,14 +64,23 @@ pub(super) fn plan(
         captured: &captured,
         control,
     };
-    let mut plan = BoxPlan::default();
+    let mut plan = BoxPlan { may_be_shortened: beginning.is_some(), ..BoxPlan::default() };
     match PointEvaluator::new(&scan, point_rules) {
-        Ok(evaluator) => plan.add_sides(&scan, evaluator, rules)?,
+        Ok(mut evaluator) => {
+            plan.add_sides(&scan, &mut evaluator, &[], rules)?;
+            if let Some(beginning) = beginning {
+                plan.begin_at(beginning, &scan, &mut evaluator, rules)?;
+            }
+            if scan.is_far_with(plan.positions()) {
+                plan.keep_first_positions();
+                plan.is_open |= scan.goal == Goal::Find;
+            }
+        }
         Err(EvalStop::Refused(_)) => plan.has_refusal = true,
         Err(cancelled) => return Err(cancelled),
     }
     let positions = plan.positions();
-    let BoxPlan { sides, hulls, is_open, lead_in, has_refusal } = plan;
+    let BoxPlan { sides, hulls, is_open, lead_in, has_refusal, .. } = plan;
     let scan = scan.with_sides(sides, hulls).ok_or_else(malformed)?;
     let position_units = scan.position_units().max(1);
     let units = positions.saturating_mul(position_units.into());
@@ -87,20 +104,66 @@ fn length(side: &RangeInclusive<i128>) -> u128 {
 
 impl BoxPlan {
     fn positions(&self) -> u128 {
-        self.sides.iter().map(length).fold(1, u128::saturating_mul)
+        self.positions_from(0)
     }
 
+    /// Multiplies the lengths of the sides from `index` on.
+    fn positions_from(&self, index: usize) -> u128 {
+        self.sides[index..].iter().map(length).fold(1, u128::saturating_mul)
+    }
+
+    /// Fixes the variables that a search cannot advance, and leaves out the far rows before its first point.
+    fn begin_at(
+        &mut self,
+        beginning: &Beginning,
+        scan: &Scan,
+        evaluator: &mut PointEvaluator<'_>,
+        rules: AnswerRules,
+    ) -> Result<(), Cancelled> {
+        let far_side = (1..self.sides.len())
+            .rfind(|index| self.positions_from(*index) > u128::from(REQUESTED_POSITIONS_MAX));
+        let long_row = beginning.long_variable.filter(|index| *index >= self.sides.len());
+        let fixed = &beginning.point[..long_row.or(far_side).unwrap_or(0)];
+        if !fixed.is_empty() {
+            let sides = fixed.iter().map(|value| *value..=*value).collect();
+            *self = Self { sides, is_open: true, may_be_shortened: true, ..Self::default() };
+            self.add_sides(scan, evaluator, fixed, rules)?;
+        }
+        if scan.is_far_with(self.positions())
+            && let [side, _, ..] = &mut self.sides[fixed.len()..]
+        {
+            *side = beginning.point[fixed.len()]..=*side.end();
+        }
+        Ok(())
+    }
+
+    /// Shortens the box to about its first [`POSITIONS_MAX`] positions. All sides before a shortened one keep one value.
+    fn keep_first_positions(&mut self) {
+        self.is_open |= self.positions() > POSITIONS_MAX;
+        let mut room = POSITIONS_MAX;
+        for side in self.sides.iter_mut().rev() {
+            let kept = length(side).min(room);
+            *side = *side.start()..=side.start().saturating_add_unsigned(kept - 1);
+            room = room.div_ceil(kept);
+        }
+    }
+
+    /// `fixed` has the values of the first variables, which have their sides already.
     fn add_sides(
         &mut self,
         scan: &Scan,
-        mut evaluator: PointEvaluator<'_>,
+        evaluator: &mut PointEvaluator<'_>,
+        fixed: &[i128],
         rules: AnswerRules,
     ) -> Result<(), Cancelled> {
         let mut has_ended = false;
-        for index in 0..scan.header.variables.len() {
-            let side = if scan.has_constant_values(index) {
+        for index in fixed.len()..scan.header.variables.len() {
+            let is_constant = index == fixed.len() || scan.has_constant_values(index);
+            let side = if is_constant {
+                let mut outer = fixed.to_vec();
+                outer.resize(index, 0);
                 evaluator.set_point_units(rules.budget_units(WORK_UNITS_MAX));
-                match evaluator.next_values(&vec![0; index]) {
+                match evaluator.next_values(&outer) {
                     Ok(VariableValues::Range(side)) => Some(side).filter(|side| !side.is_empty()),
                     Ok(VariableValues::Listed(_)) => None,
                     Err(EvalStop::Refused(_)) => {
@@ -111,14 +174,16 @@ impl BoxPlan {
                 }
             } else if !has_ended && matches!(scan.header.variables[index].values, Values::Range { .. }) {
                 evaluator.set_point_units(rules.budget_units(RANGE_VALUE_WORK_UNITS_MAX));
-                self.hull(&evaluator)?
+                self.hull(evaluator)?
             } else {
                 None
             };
             match side.filter(|_| !has_ended && index < scan.sides_max()) {
                 Some(side) if index == 0 => self.add_first_side(scan, side, rules),
-                Some(side) if self.has_room_for(&side) => {
-                    self.hulls += usize::from(self.hulls > 0 || !scan.has_constant_values(index));
+                Some(side)
+                    if self.has_room_for(&side) || (is_constant && self.makes_room_for(scan, &side)) =>
+                {
+                    self.hulls += usize::from(self.hulls > 0 || !is_constant);
                     self.sides.push(side);
                 }
                 _ => has_ended = true,
@@ -140,8 +205,7 @@ impl BoxPlan {
             self.hulls = 1;
             first = running.start();
         }
-        let has_no_end = matches!(scan.header.variables[0].values, Values::Open { .. });
-        self.is_open = has_no_end || last.abs_diff(first) > u128::from(OPEN_SIDE_SPAN);
+        self.is_open = !scan.has_end() || last.abs_diff(first) > u128::from(OPEN_SIDE_SPAN);
         if self.is_open {
             last = first.saturating_add(OPEN_SIDE_SPAN.into());
             self.has_refusal |= last == i128::MAX;
@@ -153,6 +217,14 @@ impl BoxPlan {
         let positions_max =
             if self.is_open { POSITIONS_MAX * u128::from(TASK_SCAN_VALUES_MAX) } else { POSITIONS_MAX };
         self.positions().saturating_mul(length(side)) <= positions_max
+    }
+
+    /// Returns whether the earlier sides are shortened for `side`. A guard may leave so few rows that tasks can walk them all.
+    fn makes_room_for(&self, scan: &Scan, side: &RangeInclusive<i128>) -> bool {
+        let has_guard = scan.header.variables.iter().any(|variable| variable.guard.is_some());
+        let is_walked =
+            scan.goal == Goal::Holds && has_guard && length(side) <= u128::from(TASK_SCAN_VALUES_MAX);
+        self.may_be_shortened && !is_walked
     }
 
     /// Returns the hull of the next variable, if it is worth being a side.

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use arithmetic::control::Cancelled;
-use expression::{RangeVariable, Values};
+use expression::{OPEN_SIDE_SPAN, RangeVariable, Values};
 use job::expressions::{RefusalKind, Words};
 use rug::Integer;
 
@@ -103,6 +103,7 @@ impl PointEvaluator<'_> {
     }
 
     /// Returns the values of the variable that follows those in `outer`. A range without an end ends at 2^127 - 1.
+    /// So does that of a search with a later end, if no plan gets as far.
     #[inline]
     pub(crate) fn next_values(&self, outer: &[i128]) -> Result<VariableValues, EvalStop> {
         let code = self.variables.get(outer.len()).ok_or_else(malformed)?;
@@ -142,7 +143,10 @@ impl PointEvaluator<'_> {
                 Ok(VariableValues::Range(if is_empty {
                     RangeInclusive::new(1, 0)
                 } else {
-                    word(first)?..=word(last)?
+                    let first = word(first)?;
+                    let is_beyond_reach =
+                        self.scan.may_be_far() && first.abs_diff(i128::MAX) > u128::from(OPEN_SIDE_SPAN);
+                    first..=if is_beyond_reach { last.to_i128().unwrap_or(i128::MAX) } else { word(last)? }
                 }))
             }
             (Values::Open { .. }, [first]) => {

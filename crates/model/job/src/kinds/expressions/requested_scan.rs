@@ -85,7 +85,7 @@ impl RequestedScan {
             None => BlockJoin::Statement(ScanJoin::new(scan.clone(), rules, request.is_open)),
             Some(_) => BlockJoin::Reducer(KnownScanJoin::new(request.clone(), scan.goal, rules.agree_digits)),
         };
-        let stretches = Stretches::new(shared, positions, rules);
+        let stretches = Stretches::new(shared.clone(), scan, positions, rules);
         let rest = stretches.starting_at(0);
         let mut scan = Box::new(Self {
             statement,
@@ -179,7 +179,7 @@ impl RequestedScan {
         } else if self.is_whole(next) {
             return self.finish();
         } else {
-            let limit = with_commas(REQUESTED_POSITIONS_MAX);
+            let limit = u64::try_from(self.stretches.limit).map_or_else(|_| "2^64".to_owned(), with_commas);
             let reason = format!("the search has found no end within the limit of {limit} values");
             return ScanState::Answered(LineAnswer::refused(&reason));
         }

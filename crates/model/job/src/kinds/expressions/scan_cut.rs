@@ -55,8 +55,8 @@ pub(super) enum StatementPart {
 
 impl ScanCut {
     /// Cuts the statement `text`, which has been parsed as `scan`. `earlier_tasks` is the number of the job's tasks
-    /// before it. Returns `None` if no task can round its compared value, so that it belongs in a batch. So does a
-    /// `first`, `exists` or `all` that is too long for [`LONG_SCAN_TASKS`] tasks, since it may well end early.
+    /// before it. Returns `None` if no task can round its compared value, so that it belongs in a batch. So does a far
+    /// search, and in every version a `first`, `exists` or `all` that is too long for [`LONG_SCAN_TASKS`] tasks.
     pub(super) fn new(
         text: &str,
         scan: Scan,
@@ -64,7 +64,7 @@ impl ScanCut {
         earlier_tasks: u32,
     ) -> Result<Option<Self>, ExpressionsFault> {
         let is_short = |positions| positions <= LONG_SCAN_TASKS * u128::from(TASK_SCAN_VALUES_MAX);
-        if scan.search.is_some() && !scan.positions().is_some_and(is_short) {
+        if scan.is_far() || (scan.search.is_some() && !scan.positions().is_some_and(is_short)) {
             return Ok(None);
         }
         let too_long = |values| ExpressionsFault::RangeTooLong { values, values_max: TASK_SCAN_VALUES_MAX };

@@ -58,12 +58,12 @@ struct ScanGaps {
 }
 
 impl ScanJoin {
-    /// `is_open` says whether the statement's range has no end.
+    /// `is_open` says whether the statement's range has no end within reach.
     pub(super) fn new(scan: Scan, rules: PlanRules, is_open: bool) -> Self {
         Self {
             total: RunningTotal::new(scan.goal),
             ends_at_last_hit: is_open && scan.goal == Goal::Find,
-            may_look_on: may_look_on(&scan, is_open, rules.answers),
+            may_look_on: may_look_on(&scan, rules.answers),
             later_note: None,
             scan,
             rules,

@@ -25,7 +25,7 @@ impl SharedLine for ScanCut {
     }
 
     fn scan_that_looks_on(&self) -> Option<&Scan> {
-        Some(self.scan()).filter(|scan| may_look_on(scan, false, self.rules.answers))
+        Some(self.scan()).filter(|scan| may_look_on(scan, self.rules.answers))
     }
 
     fn has_kernel(&self) -> bool {

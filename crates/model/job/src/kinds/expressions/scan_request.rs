@@ -28,7 +28,7 @@ pub struct ScanRequest {
     pub sides: Vec<(i128, i128)>,
     /// The number of final sides that are wider than the ranges of their variables.
     pub hulls: u32,
-    /// Whether the search has no end that a cluster could reach. Its first side then has 2^64 values.
+    /// Whether the search has no end that a cluster could reach. The box then has only its first points.
     pub is_open: bool,
     /// The number of first positions that have no point, and only add terms to running sums. [`ScanPass::Points`] may
     /// leave them out, if the sums come from [`ScanPass::Terms`].

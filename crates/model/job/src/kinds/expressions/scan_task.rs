@@ -208,8 +208,7 @@ impl ScanTask {
 
     /// Returns whether the task belongs to a `for` with an end, which [looks on](Self::looks_on) after a refusal.
     pub(super) fn may_look_on(&self) -> bool {
-        let is_open = self.requested.as_ref().is_some_and(|part| part.request.request().is_open);
-        self.scan().is_some_and(|scan| may_look_on(scan, is_open, self.answers))
+        self.scan().is_some_and(|scan| may_look_on(scan, self.answers))
     }
 
     fn has_fitting_pass(&self, scan: &Scan) -> bool {
@@ -376,7 +375,7 @@ pub(super) fn is_arithmetic(goal: Goal) -> bool {
     matches!(goal, Goal::Sum | Goal::Product | Goal::Min | Goal::Max)
 }
 
-/// Returns whether a scan looks on for a counterexample after a refusal. `is_open` says whether its range has no end.
-pub(super) fn may_look_on(scan: &Scan, is_open: bool, answers: Version) -> bool {
-    answers.looks_beyond_refusals() && scan.goal == Goal::Holds && scan.search.is_none() && !is_open
+/// Returns whether a scan looks on for a counterexample after a refusal.
+pub(super) fn may_look_on(scan: &Scan, answers: Version) -> bool {
+    answers.looks_beyond_refusals() && scan.goal == Goal::Holds && scan.search.is_none() && scan.has_end()
 }

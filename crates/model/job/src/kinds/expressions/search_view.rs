@@ -127,7 +127,7 @@ impl FollowedSearch {
             hits: Vec::new(),
             refusal: None,
             grows: request_of(task)
-                .is_some_and(|request| request.is_open || request.summary.passes != ScanPasses::Independent),
+                .is_some_and(|request| request.is_open || scan.is_far() || request.summary.passes != ScanPasses::Independent),
         };
         Self {
             task: task.clone(),

@@ -4,6 +4,7 @@
 //! Most scans are one stretch. The stretches of a search that may end early grow geometrically, so that the work
 //! beyond its end stays in proportion. So do those of a scan in order, each of which is one task.
 
+use expression::{OPEN_SIDE_SPAN, Scan};
 use wire::limits::{REQUESTED_POSITIONS_MAX, TASK_SCAN_VALUES_MAX};
 
 use super::{
@@ -21,7 +22,7 @@ const FIRST_SEARCH_UNITS: u128 = 1 << 24;
 const SEARCH_TASKS_MIN: u128 = 8;
 /// No task of an open `find` ends at its last hit, so its first stretch has only this many positions.
 const FIRST_FIND_POSITIONS: u128 = 64;
-/// The length of a stretch that covers any scan.
+/// The greatest length of a stretch. It covers any scan that cannot end early.
 const WHOLE: u128 = REQUESTED_POSITIONS_MAX as u128;
 
 /// The rule for one scan.
@@ -30,6 +31,8 @@ pub(super) struct Stretches {
     request: SharedRequest,
     /// The number of positions that a plan scans at most.
     pub(super) positions: u128,
+    /// The number of positions that the refusal of an unfinished search names.
+    pub(super) limit: u128,
     first_length: u128,
     /// A later stretch has this many times the positions of all before it, without the lead-in.
     growth: u128,
@@ -50,21 +53,26 @@ impl ScanRequest {
 }
 
 impl Stretches {
-    /// `positions` is the number of the scan's positions.
-    pub(super) fn new(shared: SharedRequest, positions: u128, rules: PlanRules) -> Self {
+    /// `positions` is the number of the positions of `scan`.
+    pub(super) fn new(shared: SharedRequest, scan: &Scan, positions: u128, rules: PlanRules) -> Self {
         let request = shared.request();
         let lasting = |units: u128| units.div_ceil(request.position_units.max(1).into());
-        let is_endless = request.is_open || positions > REQUESTED_POSITIONS_MAX.into();
+        let is_endless = request.is_open || scan.is_far() || positions > WHOLE;
         let (first_length, growth, tasks_min) = match (request.summary.passes, request.may_end_early()) {
             (_, true) if request.summary.form == "find" => (FIRST_FIND_POSITIONS, 1, 1),
             (ScanPasses::Independent, true) if is_endless => {
                 (lasting(FIRST_SEARCH_UNITS), 3, SEARCH_TASKS_MIN)
             }
+            // Even the first stretch then has a first pass, which no early counterexample cuts short.
+            (ScanPasses::RunningSums, true) if rules.answers.has_lazy_sums() && rules.tasks > Some(1) => {
+                (lasting(FIRST_SEARCH_UNITS), 1, 1)
+            }
             (ScanPasses::RunningSums, true) | (ScanPasses::InOrder, _) => (lasting(TASK_UNITS), 1, 1),
             (ScanPasses::Independent | ScanPasses::RunningSums, _) => (WHOLE, 1, 1),
         };
-        let positions = positions.min(REQUESTED_POSITIONS_MAX.into());
-        Self { request: shared, positions, first_length, growth, tasks_min, tasks: rules.tasks }
+        let limit = if scan.may_be_far() { positions.min(u128::from(OPEN_SIDE_SPAN) + 1) } else { WHOLE };
+        let positions = positions.min(limit);
+        Self { request: shared, positions, limit, first_length, growth, tasks_min, tasks: rules.tasks }
     }
 
     /// Returns the stretch that begins at `first`, which is below `self.positions`.
@@ -73,7 +81,7 @@ impl Stretches {
         let lead_in = request.lead_in.min(self.positions);
         let counted = first.saturating_sub(lead_in);
         let end = lead_in + counted + self.first_length.max(self.growth * counted);
-        let mut length = end.min(self.positions) - first;
+        let mut length = (end.min(self.positions) - first).min(WHOLE);
         let task_positions_max = u128::from(TASK_SCAN_VALUES_MAX);
         let wanted = if request.summary.passes == ScanPasses::InOrder {
             length = length.min(task_positions_max);
