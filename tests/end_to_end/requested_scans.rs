@@ -69,7 +69,7 @@ fn a_cluster_answers_the_lines_in_order_and_both_verifiers_take_the_certificate(
 fn searches_with_far_ends_are_answered_and_both_verifiers_take_the_certificate() {
     let cases = [
         ("for n in 1..=10^30: n^2 < 10^6", "false (smallest counterexample 1000)"),
-        ("for n in 1..=10^15: n < 3 * 10^6", "false (smallest counterexample 3000000)"),
+        ("for n in 1..=10^15: sqrt(n) < 70", "false (smallest counterexample 4900)"),
         ("for a in [7, 1], b in a..=2^1000: a * b != 77", "false (smallest counterexample a = 7, b = 11)"),
         ("for n in 0..=10^100: 9 // n != 1", "false (counterexample 5; not every smaller value is settled)"),
         ("find n in 1..=10^19: sigma(n) == 2*n", "6, 28, 496, …"),
@@ -85,7 +85,7 @@ fn searches_with_far_ends_are_answered_and_both_verifiers_take_the_certificate()
     assert_eq!(answers, cases.map(|(_, answer)| answer));
     let out = cluster.folder().join("out");
     assert_verified(&out);
-    succeeds(&run(command("coordinator").arg("verify").arg(out).arg("--plain")));
+    succeeds(&run(command("coordinator").arg("verify").arg(out).args(["--recheck", "--plain"])));
 }
 
 #[test]

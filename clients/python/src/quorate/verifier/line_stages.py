@@ -6,7 +6,13 @@ from collections.abc import Generator
 from typing import Any, NamedTuple
 
 from .encoding import Fault, demand, encode
-from .scans import LONG_SCAN_TASKS, NEAR_POSITIONS_MAX, TASK_POSITIONS_MAX, Keys, has_end
+from .scans import (
+    LONG_SCAN_TASKS,
+    NEAR_POSITIONS_MAX,
+    TASK_POSITIONS_MAX,
+    Keys,
+    has_end,
+)
 from .search import Outcome
 from .series import Task, wide
 from .totals import Block, added_sums, known_scan

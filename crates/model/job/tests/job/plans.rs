@@ -324,7 +324,7 @@ fn an_empty_or_missing_expression_file_is_an_error() {
 fn too_many_tasks_are_an_error_before_they_are_made() {
     let errors = earlier_plan(&"for n in 1..=16 * 10^14: n == n\n".repeat(4)).expect_err("too many");
     assert!(errors.to_string().contains(":3:1: the job has more than 1000000000 tasks"), "{errors}");
-    let range = "for n in 1..=38 * 10^7 * 2^40: n == n\n";
+    let range = "count(n in 1..=38 * 10^7 * 2^40: n == n)\n";
     let errors = plan_of_file(&range.repeat(4)).expect_err("4 * 380 million tasks");
     let expected = "sub/lines.txt:3:1: the job has more than 1000000000 tasks; split it into several jobs";
     assert_eq!(errors.render("x.toml"), expected);

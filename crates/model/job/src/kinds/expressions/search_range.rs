@@ -33,7 +33,9 @@ impl<'t> SearchRange<'t> {
         let scan = last_task.checked_scan().filter(|scan| !scan.box_sides.is_empty())?;
         let request = request_of(last_task);
         let end = scan.positions().filter(|positions| {
-            request.is_none_or(|request| !request.is_open && !scan.is_far() && *positions <= REQUESTED_POSITIONS_MAX.into())
+            request.is_none_or(|request| {
+                !request.is_open && !scan.is_far() && *positions <= REQUESTED_POSITIONS_MAX.into()
+            })
         });
         let positions = request.map_or(0, |request| request.lead_in)..end.unwrap_or(last_task.last + 1);
         (!positions.is_empty()).then_some(Self { last_task, scan, positions, is_open: end.is_none() })

@@ -126,8 +126,9 @@ impl FollowedSearch {
             count: first_count(scan),
             hits: Vec::new(),
             refusal: None,
-            grows: request_of(task)
-                .is_some_and(|request| request.is_open || scan.is_far() || request.summary.passes != ScanPasses::Independent),
+            grows: request_of(task).is_some_and(|request| {
+                request.is_open || scan.is_far() || request.summary.passes != ScanPasses::Independent
+            }),
         };
         Self {
             task: task.clone(),
