@@ -19,6 +19,7 @@ mod memory;
 mod runner;
 mod scalar;
 mod sieving;
+mod tables;
 mod vector;
 mod wide;
 
@@ -28,15 +29,16 @@ use std::{
 };
 
 pub use self::{
-    block::{LaneRequest, LaneResult, SeenPoint},
+    block::{LaneRequest, LaneResult, NO_TERM, SeenPoint},
     instruction_set::InstructionSet,
 };
 use arithmetic::control::{Cancelled, Control};
 use expression::Goal;
 
 use crate::{
+    cache::ScanCache,
+    expression::tables::ScanTables,
     routine::{PointRun, Routine},
-    sieve::BasePrimes,
 };
 
 /// A routine that is prepared for the CPU. Threads share it.
@@ -48,7 +50,6 @@ pub struct LaneCode {
     instructions: InstructionSet,
     /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
     idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
-    base_primes: BasePrimes,
 }
 
 impl LaneCode {
@@ -65,7 +66,6 @@ impl LaneCode {
             goal: routine.goal,
             instructions,
             idle_buffers: Mutex::default(),
-            base_primes: BasePrimes::default(),
         }
     }
 
@@ -104,6 +104,17 @@ impl LaneCode {
         request: LaneRequest<'_>,
         control: &Control,
     ) -> Result<LaneResult, Cancelled> {
+        self.run_reading(runs, request, &ScanTables::default(), control)
+    }
+
+    /// Like [`LaneCode::run_with`], for a routine that may read `tables`.
+    pub(crate) fn run_reading(
+        &self,
+        runs: &[PointRun],
+        request: LaneRequest<'_>,
+        tables: &ScanTables<'_>,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
         let Some(code) = &self.code else {
             let points = runs.iter().map(|run| run.length).sum();
             return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
@@ -111,8 +122,10 @@ impl LaneCode {
         let idle_buffers = || self.idle_buffers.lock().unwrap_or_else(PoisonError::into_inner);
         let reused = idle_buffers().pop();
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
-        let sieves = sieving::BlockSieves::new(&self.base_primes, code);
-        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, control);
+        let cache = ScanCache::of(control);
+        let sieves = sieving::BlockSieves::new(&cache.sieves, code);
+        let pages = tables::HeldPages::new(tables, runs);
+        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, pages, control);
         let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);
         result

@@ -2,6 +2,7 @@
 
 mod analysis;
 mod comparisons;
+mod definitions;
 mod expression_answers;
 mod expression_bounds;
 mod expression_claims;
@@ -13,12 +14,14 @@ mod expression_residues;
 mod expression_searches;
 mod far_ends;
 mod lanes;
+mod loans;
 mod random_statements;
 mod real_values;
 mod released_answers;
 mod requests;
 mod scans;
 mod shared_lines;
+mod shared_terms;
 mod sieves;
 mod wording;
 mod words;
