@@ -10,9 +10,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use crate::{
-    BinaryOperator, Expression, Form, Header, LogicFormula, PostfixStep, Term,
+    BinaryOperator, Expression, Form, Header, KernelObstacle, LogicFormula, PostfixStep, Scan, Term,
     dividend::has_growth,
-    scan::scopes::{form_parts, header_parts},
+    scan::scopes::{body_scope, form_parts, header_parts},
 };
 
 /// The most steps of a body that is written out.
@@ -22,8 +22,41 @@ const REPEATED_STEPS_MAX: usize = 8;
 /// The most steps that all calls of a statement become together.
 const STATEMENT_STEPS_MAX: usize = 4096;
 
+impl Scan {
+    /// Leaves the scan as it is if it would lose its kernel, or get another plan.
+    pub(crate) fn inline_definitions(&mut self) {
+        if !self.dialect.has_general_rewrites() {
+            return;
+        }
+        let mut inlined = self.clone();
+        inline_definitions(&mut inlined.constants, Some(&mut inlined.header), &mut inlined.body);
+        let is_too_long = inlined.kernel_obstacle() == Some(KernelObstacle::TooLong) && self.has_kernel();
+        if !is_too_long && inlined.is_far() == self.is_far() {
+            *self = inlined;
+        }
+    }
+}
+
+/// Rewrites a statement with these leading `let`s.
+pub(crate) fn inline_definitions(
+    constants: &mut [Expression],
+    header: Option<&mut Header>,
+    body: &mut Expression,
+) {
+    let mut inliner = Inliner::default();
+    for (scope, constant) in constants.iter_mut().enumerate() {
+        inliner.expression(constant, scope);
+    }
+    let mut scope = constants.len();
+    if let Some(header) = header {
+        inliner.header(header, scope);
+        scope = body_scope(header, scope);
+    }
+    inliner.expression(body, scope);
+}
+
 #[derive(Debug, Default)]
-pub(crate) struct Inliner {
+struct Inliner {
     /// The bodies of functions by their addresses: as parsed, which keeps the address in use, and as rewritten.
     functions: BTreeMap<*const Expression, [Arc<Expression>; 2]>,
     written_steps: usize,
@@ -31,7 +64,7 @@ pub(crate) struct Inliner {
 
 impl Inliner {
     /// Rewrites a header that sees `scope` variables.
-    pub(crate) fn header(&mut self, header: &mut Header, scope: usize) {
+    fn header(&mut self, header: &mut Header, scope: usize) {
         let scopes: Vec<usize> = header_parts(header, scope).into_iter().map(|(_, scope)| scope).collect();
         for (part, scope) in header.parts_mut().into_iter().zip(scopes) {
             self.expression(part, scope);
@@ -39,7 +72,7 @@ impl Inliner {
     }
 
     /// Rewrites an expression that sees `scope` variables.
-    pub(crate) fn expression(&mut self, expression: &mut Expression, scope: usize) {
+    fn expression(&mut self, expression: &mut Expression, scope: usize) {
         let mut has_definition = false;
         for step in &mut expression.steps {
             if let PostfixStep::Form(form) = step {

@@ -91,7 +91,7 @@ use self::{
     grammar::{check_variable, complete_expression, scope::NameScope},
     running::{run_in, run_without_hints, to_parse_result},
     scan::PlainStatement,
-    statement::{StatementParts, statement},
+    statement::{StatementParts, statement, written_statement},
 };
 use crate::limits::EXPRESSION_BYTES_MAX;
 
@@ -129,8 +129,8 @@ pub fn needs_later_dialect(text: &str, dialect: Dialect) -> bool {
 /// Returns a [`ParseError`] for the first error in `text`.
 pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseError> {
     let StatementParts { constants, rest_start, rest } =
-        run_in(text, dialect, NameScope::default(), statement)?;
-    Ok(match rest {
+        run_in(text, dialect, NameScope::default(), written_statement)?;
+    let scan = match rest {
         Statement::Range(range) => Some(range.scan(dialect)),
         Statement::Scan(scan) => (!dialect.has_searches() || scan.is_static()).then_some(*scan),
         Statement::Plain(expression) => PlainStatement {
@@ -141,7 +141,11 @@ pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseErr
             start: rest_start,
         }
         .shared(),
-    })
+    };
+    Ok(scan.map(|mut scan| {
+        scan.inline_definitions();
+        scan
+    }))
 }
 
 /// Parses a statement of the basic grammar, which is that of answer versions 1 to 3. It has no forms, no `find`, no

@@ -11,9 +11,9 @@ use crate::{
     grammar::complete_expression,
     grammar::header::{LocatedHeader, header},
     grammar::token::{Parsed, ParserInput, at_keyword, fail, rest, take_token},
-    inlining::Inliner,
+    inlining::inline_definitions,
     parts::with_inner,
-    scan::{Goal, Scan, box_sides, scopes::body_scope},
+    scan::{Goal, Scan, box_sides},
 };
 
 /// A parsed input.
@@ -69,24 +69,6 @@ pub(crate) struct StatementParts {
 }
 
 impl StatementParts {
-    fn inline_definitions(&mut self) {
-        let (constants, header, body) = match &mut self.rest {
-            Statement::Plain(expression) => (&mut self.constants, None, expression),
-            Statement::Scan(scan) => (&mut scan.constants, Some(&mut scan.header), &mut scan.body),
-            Statement::Range(_) => return,
-        };
-        let mut inliner = Inliner::default();
-        for (scope, constant) in constants.iter_mut().enumerate() {
-            inliner.expression(constant, scope);
-        }
-        let mut scope = constants.len();
-        if let Some(header) = header {
-            inliner.header(header, scope);
-            scope = body_scope(header, scope);
-        }
-        inliner.expression(body, scope);
-    }
-
     pub(crate) fn joined(self) -> Statement {
         let Statement::Plain(innermost) = self.rest else { return self.rest };
         let wrap = |body: Expression, value: Expression| {
@@ -100,8 +82,12 @@ impl StatementParts {
 
 pub(crate) fn statement(input: &mut ParserInput<'_>) -> Parsed<StatementParts> {
     let mut parts = written_statement(input)?;
-    if input.state.dialect.has_general_rewrites() {
-        parts.inline_definitions();
+    match &mut parts.rest {
+        Statement::Plain(expression) if input.state.dialect.has_general_rewrites() => {
+            inline_definitions(&mut parts.constants, None, expression);
+        }
+        Statement::Scan(scan) => scan.inline_definitions(),
+        _ => {}
     }
     Ok(parts)
 }

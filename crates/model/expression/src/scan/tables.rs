@@ -28,6 +28,8 @@ use crate::{
 const STEPS_MAX: usize = 4096;
 /// A table for each row pays only if rows have about this many points.
 const ROW_POINTS_MIN: u128 = 1 << 9;
+/// In a scan of at most this many points, each point may have prefixes of its own, which the turns of its loops share.
+const FEW_POINTS_MAX: u128 = 1 << 10;
 
 #[derive(Debug, Clone)]
 pub struct Table {
@@ -392,15 +394,20 @@ impl ReadMaker<'_> {
 
     fn prefixes<'s>(&mut self, steps: &'s [PostfixStep]) -> Option<TableRead<'s>> {
         let Form::Reduce { reducer, header, body } = as_loop(steps)? else { return None };
-        let [RangeVariable { values: Values::Range { first, .. }, .. }] = &header.variables[..] else {
+        let [RangeVariable { values: Values::Range { first, end, .. }, .. }] = &header.variables[..] else {
             return None;
         };
         let scope = self.context.slots.len();
         let starts = header.recurrence.iter().flat_map(|recurrence| &recurrence.starts);
         let used = self.uses.of(repeated_parts(header, body).into_iter().chain(starts.clone()), scope);
         let change = self.context.change_of(&used).max(self.context.change_of(&self.uses.of([first], scope)));
+        let is_shared_by_turns = change == Change::WithPoint
+            && self.context.change_of(&self.uses.of([end], scope)) == Change::Recurring
+            && self.scan.constant_points().is_some_and(|points| points <= FEW_POINTS_MAX);
         // A form in a start would bind the slots of the key.
-        if change > Change::WithRow || starts.flat_map(Expression::forms).next().is_some() {
+        if (change > Change::WithRow && !is_shared_by_turns)
+            || starts.flat_map(Expression::forms).next().is_some()
+        {
             return None;
         }
         let key: Vec<_> =

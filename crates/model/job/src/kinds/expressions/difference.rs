@@ -23,7 +23,7 @@ pub struct Difference {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComparedPlace {
     /// In a batch, the index of the expression. In a scan, 0 stands for the statement itself, 1 for a variant of it such
-    /// as its filter alone, and 2 + i for the terms of running sum i.
+    /// as its filter alone, 2 + i for the terms of running sum i, and 100 + i for the entries of table i.
     pub part: u32,
     pub point: Point,
     /// The points that a routine has evaluated together with `point`, if the result does not depend on any before them.
