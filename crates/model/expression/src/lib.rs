@@ -91,7 +91,7 @@ use self::{
     grammar::{check_variable, complete_expression, scope::NameScope},
     running::{run_in, run_without_hints, to_parse_result},
     scan::PlainStatement,
-    statement::{StatementParts, statement},
+    statement::{StatementParts, statement, written_statement},
 };
 use crate::limits::EXPRESSION_BYTES_MAX;
 
@@ -122,17 +122,16 @@ pub fn needs_later_dialect(text: &str, dialect: Dialect) -> bool {
         && parses(Dialect::default())
 }
 
-/// Parses a statement, and returns it as a scan if a plan cuts it into tasks from its text alone.
+/// Parses a statement, and returns it as a scan if a plan cuts it into tasks from its text alone, unless it
+/// [is far](Scan::is_far).
 ///
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.
 pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseError> {
     let StatementParts { constants, rest_start, rest } =
-        run_in(text, dialect, NameScope::default(), statement)?;
-    Ok(match rest {
-        Statement::Range(range) => {
-            Some(Scan { dialect, ..Scan::of_range(&range.variable, range.first..=range.last, range.body) })
-        }
+        run_in(text, dialect, NameScope::default(), written_statement)?;
+    let scan = match rest {
+        Statement::Range(range) => Some(range.scan(dialect)),
         Statement::Scan(scan) => (!dialect.has_searches() || scan.is_static()).then_some(*scan),
         Statement::Plain(expression) => PlainStatement {
             text,
@@ -142,7 +141,11 @@ pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseErr
             start: rest_start,
         }
         .shared(),
-    })
+    };
+    Ok(scan.map(|mut scan| {
+        scan.inline_definitions();
+        scan
+    }))
 }
 
 /// Parses a statement of the basic grammar, which is that of answer versions 1 to 3. It has no forms, no `find`, no

@@ -11,6 +11,7 @@ use rug::{Float, Integer, Rational, float::Round, integer::Order, ops::DivRoundi
 
 use super::{
     enclosed::{EnclosedStep, EnclosedTerm, PRECISION_BITS_FIRST},
+    quick::WordFraction,
     term::Arithmetic,
     value::{StackValue, TermValue},
     work::{EvalStop, bits, malformed, refuse},
@@ -148,6 +149,17 @@ impl FixedValue {
                 };
                 Interval { low: end(low, Round::Down), high: end(high, Round::Up) }
             }
+        }
+    }
+
+    pub(crate) fn words(&self) -> Option<WordFraction> {
+        match self {
+            Self::Word(word) => Some(WordFraction { numerator: *word, denominator: 1 }),
+            Self::Exact(value) => Some(WordFraction {
+                numerator: value.numer().to_i128()?,
+                denominator: value.denom().to_i128()?,
+            }),
+            Self::Between(_) => None,
         }
     }
 

@@ -255,6 +255,8 @@ impl<'s> ScanTables<'s> {
                     if value.is_exact() { value.bits() <= u64::from(exact_bits_max) } else { !is_rational };
                 Some(is_taken.then(|| value.ball())??.to_bits())
             })?,
+            EntryPart::Numerator => page.with_value(index, |value| Some(value.words()?.numerator))?,
+            EntryPart::Denominator => page.with_value(index, |value| Some(value.words()?.denominator))?,
             EntryPart::Integer => page.with_value(index, FixedValue::word)?,
         }
     }

@@ -132,6 +132,9 @@ pub enum EntryPart {
     Turns,
     /// Its value. Defers unless there is one, and it is an integer.
     Integer,
+    /// These defer unless its value is exact.
+    Numerator,
+    Denominator,
     /// Its value as a ball. Defers a longer exact value, and with `is_rational` one that is not exact.
     Ball {
         exact_bits_max: u32,

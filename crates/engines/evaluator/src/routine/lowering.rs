@@ -156,8 +156,6 @@ struct Lowering<'s> {
     reads: &'s [TableRead<'s>],
     packs_entries: bool,
     last_observed: Option<Bounded>,
-    /// Whether exact arithmetic keeps the terms that a loop does not change.
-    keeps_terms: bool,
     /// Those of the open loops.
     kept: Vec<reuse::KeptTerm>,
     /// The kept or read terms that are being lowered.
@@ -191,7 +189,6 @@ impl<'s> Lowering<'s> {
             reads: source.reads,
             packs_entries: source.packs_entries,
             last_observed: None,
-            keeps_terms: source.scan.dialect.has_general_rewrites(),
             kept: Vec::new(),
             open_terms: Vec::new(),
         }

@@ -258,8 +258,10 @@ pub fn scan_block_exactly(
 pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine> {
     let control = Control::default();
     let pass = FastPass::new(task, None, &control);
-    let Some((scan, _)) =
-        pass.scan.as_ref().filter(|(scan, _)| !scan.is_ordered() || scan.seeks_real_record())
+    let Some((scan, _)) = pass
+        .scan
+        .as_ref()
+        .filter(|(scan, _)| !scan.is_ordered() || (scan.seeks_real_record() && scan.running.is_none()))
     else {
         return Vec::new();
     };

@@ -121,7 +121,7 @@ fn has_columns(scan: &Scan) -> bool {
     let is_last = |variable| variable + 1 == scan.header.variables.len();
     let has_fitting_sums =
         scan.running.as_ref().is_some_and(|running| running.has_integer_terms() && is_last(running.variable));
-    has_fitting_sums && !scan.has_fractions && scan.goal != Goal::Product
+    has_fitting_sums && (!scan.has_fractions || scan.seeks_real_record()) && scan.goal != Goal::Product
 }
 
 impl<'s> OrderedScanner<'s> {
@@ -293,10 +293,7 @@ impl<'s> OrderedScanner<'s> {
             let computed =
                 chunks.par_iter().inspect(note_helpers()).map(|runs| self.fractions(runs, untested));
             for chunk in computed.collect::<Result<Vec<_>, _>>()? {
-                if state.part.end.is_none() {
-                    self.terms.combine(&mut state.part.enclosure, &chunk.values);
-                    state.part.append(self.scan.goal, chunk.part, 0);
-                }
+                self.append(chunk, state);
             }
             return Ok(());
         }
@@ -404,6 +401,9 @@ impl<'s> OrderedScanner<'s> {
             let columns = columns.into_iter().zip(starts).map(|(column, start)| column.into_sums(start));
             let Some(columns) = columns.collect::<Option<Vec<_>>>() else { return Ok(None) };
             let inputs: Vec<&[i128]> = columns.iter().map(Vec::as_slice).collect();
+            if self.scan.seeks_real_record() {
+                return self.record(std::slice::from_ref(run), &inputs).map(Some);
+            }
             let control = whole.rules.control;
             let chunks = ChunkScanner {
                 goal: self.scan.goal,
@@ -413,17 +413,21 @@ impl<'s> OrderedScanner<'s> {
                 listed_max,
                 control,
             };
-            chunks.scan(std::slice::from_ref(run)).map(Some)
+            chunks
+                .scan(std::slice::from_ref(run))
+                .map(|part| Some(FractionChunk { part, values: Vec::new() }))
         };
         let parts = row.par_iter().zip(columns).zip(starts).inspect(note_helpers()).map(scan_run);
-        let Some(parts) = parts.collect::<Result<Option<Vec<ScanPart>>, Cancelled>>()? else {
+        let Some(parts) = parts.collect::<Result<Option<Vec<FractionChunk>>, Cancelled>>()? else {
             return Ok(false);
         };
-        if self.plain.is_some() && parts.iter().any(|part| matches!(part.end, Some(BlockEnd::Refused(..)))) {
+        if self.plain.is_some()
+            && parts.iter().any(|chunk| matches!(chunk.part.end, Some(BlockEnd::Refused(..))))
+        {
             return Ok(false);
         }
-        for part in parts {
-            state.part.append(self.scan.goal, part, state.listed_max);
+        for chunk in parts {
+            self.append(chunk, state);
         }
         let last = row[0].first + i128::from(points_in(row) - 1);
         state.sums = LazySums::at(&row[0].outer, sums.into_iter().map(|sum| Ok(FixedValue::Word(sum))), last);
@@ -493,24 +497,56 @@ impl<'s> OrderedScanner<'s> {
         }
     }
 
+    /// Computes a chunk of a real record. `inputs` has a column for each running sum.
+    fn record(&self, runs: &[PointRun], inputs: &[&[i128]]) -> Result<FractionChunk, Cancelled> {
+        let whole = &self.stage.whole;
+        let settled = whole.tiers(runs).settle(runs, inputs, 0, &whole.evaluator)?;
+        let mut open = [settled.contenders.as_slice(), &settled.set_aside].concat();
+        open.sort_unstable();
+        let mut part = ScanPart { totals: settled.totals, ..ScanPart::default() };
+        let mut terms = self.terms.run();
+        let mut cursor = PointCursor::new(runs);
+        for index in open {
+            let point = cursor.at(index);
+            let mut sums = inputs.iter().map(|column| Ok(FixedValue::Word(column[index as usize]))).collect();
+            let mut result = whole.evaluator.evaluate(point, Untested::Filter, &mut sums);
+            if let Ok(result) = &mut result
+                && settled.set_aside.binary_search(&index).is_err()
+            {
+                // A routine has counted this point.
+                result.checksum = 0;
+            }
+            if let Some(term) = part.add_point(self.scan.goal, point, result, 0)? {
+                terms.add(term);
+            }
+            if part.end.is_some() {
+                let inputs: Vec<_> = inputs.iter().map(|column| &column[..index as usize]).collect();
+                let before = self.record(&first_points(runs, index), &inputs)?;
+                return Ok(FractionChunk { part: ScanPart { end: part.end, ..before.part }, ..before });
+            }
+        }
+        Ok(FractionChunk { part, values: terms.finish() })
+    }
+
+    fn append(&self, chunk: FractionChunk, state: &mut OrderedState<'_>) {
+        if state.part.end.is_none() {
+            self.terms.combine(&mut state.part.enclosure, &chunk.values);
+            state.part.append(self.scan.goal, chunk.part, state.listed_max);
+        }
+    }
+
     /// Computes a chunk of a scan that carries nothing.
     fn fractions(&self, runs: &[PointRun], untested: Untested) -> Result<FractionChunk, Cancelled> {
+        if self.scan.seeks_real_record() && untested == Untested::Filter {
+            return self.record(runs, &[]);
+        }
         let whole = &self.stage.whole;
         let goal = self.scan.goal;
         let mut part = ScanPart::default();
         let mut terms = self.terms.run();
         let mut passing = PassingPoints::default();
         let mut integers = None;
-        let mut contenders = Vec::new();
-        if self.scan.seeks_real_record() && untested == Untested::Filter {
-            let settled = whole.tiers(runs).settle(runs, &[], 0, &whole.evaluator)?;
-            contenders = settled.contenders;
-            contenders.sort_unstable();
-            passing.points =
-                settled.set_aside.iter().chain(&contenders).map(|index| (*index, untested)).collect();
-            passing.points.sort_unstable_by_key(|(index, _)| *index);
-            passing.totals = settled.totals;
-        } else if goal == Goal::Sum && untested == Untested::Filter && self.scan.header.filter.is_none() {
+        if goal == Goal::Sum && untested == Untested::Filter && self.scan.header.filter.is_none() {
             // Routines settle the terms that happen to be integers.
             let settled = whole.tiers(runs).settle(runs, &[], 0, &whole.evaluator)?;
             passing.points = settled.set_aside.into_iter().map(|index| (index, Untested::Nothing)).collect();
@@ -521,12 +557,8 @@ impl<'s> OrderedScanner<'s> {
         }
         let mut cursor = PointCursor::new(runs);
         for (index, open) in passing.points {
-            let checksum = part.totals.checksum;
             self.add_fraction(cursor.at(index), open, &mut part, &mut terms)?;
-            if contenders.binary_search(&index).is_ok() {
-                // A routine has counted this point.
-                part.totals.checksum = checksum;
-            }
+
             if part.end.is_some() {
                 let before = self.fractions(&first_points(runs, index), untested)?;
                 return Ok(FractionChunk { part: ScanPart { end: part.end, ..before.part }, ..before });

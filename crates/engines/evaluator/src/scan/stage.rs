@@ -180,7 +180,8 @@ impl<'s> FilteredStage<'s> {
     pub(super) fn chunk_points_max(&self) -> u32 {
         const GATED: u32 = 1 << 22;
         const UNGATED: u32 = 1 << 16;
-        let sieved = self.filter.as_ref().or(self.whole.scan.seeks_real_record().then_some(&self.whole));
+        let is_plain_record = self.whole.scan.seeks_real_record() && self.whole.scan.running.is_none();
+        let sieved = self.filter.as_ref().or(is_plain_record.then_some(&self.whole));
         if sieved.is_some_and(|stage| stage.scan.gate().is_some()) { GATED } else { UNGATED }
     }
 

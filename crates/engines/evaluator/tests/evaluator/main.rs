@@ -13,6 +13,7 @@ mod expression_integers;
 mod expression_range;
 mod expression_residues;
 mod expression_searches;
+mod far_ends;
 mod lanes;
 mod loans;
 mod random_statements;

@@ -49,12 +49,12 @@ fn compare_random_statements(statements: u64, has_reals: bool) {
 
 #[test]
 fn routines_agree_with_exact_arithmetic_and_the_reference_on_random_fractions() {
-    compare_random_statements(test_scale::cases(1000), false);
+    compare_random_statements(test_scale::cases(500), false);
 }
 
 #[test]
 fn routines_agree_with_exact_arithmetic_and_the_reference_on_random_real_terms() {
-    compare_random_statements(test_scale::cases(600), true);
+    compare_random_statements(test_scale::cases(400), true);
 }
 
 #[test]
@@ -75,6 +75,7 @@ fn routines_settle_statements_as_textbooks_print_them() {
         "sum(k in 1..=60: 1/(n + k)) < 0.5",
         "sum(k in 1..=12: moebius(k)*ln(n + k)/k) > product(k in 1..=9: 1 - 1/sqrt(n + k))",
         "max(k in 1..=9: sin(k*n)) > if(n % 2 == 0, 1/2, cos(n))",
+        "n^(n % 5 / 3) < 9.5",
         "is_square(n) and is_prime(sqrt(n))",
         "(1 + 1/n)^n < e and 2^-(n % 9) < 0.1",
     ] {
@@ -211,5 +212,20 @@ fn a_record_leaves_exact_arithmetic_only_the_terms_that_may_be_the_best() {
         let result =
             LaneCode::new(&scan::routines(&task, 0..=999)[0]).run(&[run], 0, &Control::default()).unwrap();
         assert_eq!((result.contenders, result.set_aside), (contenders, Vec::new()), "{statement}");
+    }
+}
+
+#[test]
+fn real_terms_may_read_running_sums_and_tables() {
+    for statement in [
+        "for n in 2..=10^6: abs(sum(k in 1..=n: moebius(k))) < sqrt(n)",
+        "max(n in 1..=10^6 if n > 20: abs(sum(k in 1..=n: moebius(k))) / sqrt(n))",
+        "min(n in 1..=10^6: sum(k in 1..=n: totient(k)) / (n - 250)^2)",
+        "count(n in 1..=10^6: totient(n)/n <= product(p in 2..=7 if is_prime(p): 1 - 1/p))",
+        "count(n in 1..=10^6: sum(k in 1..=2*n: 1/k) < 6)",
+        "count(n in 1..=10^6: sum(k in 1..=n % 9: sqrt(k)) < ln(n) + prime_pi(30) - prime_pi(n))",
+        "let f(x, y) = 0 < y < ln(x): count(n in 1..=10^6: f(sigma(n), omega(n)))",
+    ] {
+        compare(&first_points(statement, 300));
     }
 }

@@ -3,7 +3,7 @@
 use std::ptr;
 
 use super::{
-    Goal, Scan,
+    Goal, RunningSums, Scan,
     integral::{NumberSet, SlotSets},
 };
 use crate::{BinaryOperator, Expression, Form, Function, PostfixStep, parts::with_inner, split_last_operand};
@@ -65,9 +65,14 @@ impl Scan {
     /// Returns whether it is a `min` or a `max` of terms that may be no integers, which routines can compare.
     #[must_use]
     pub fn seeks_real_record(&self) -> bool {
-        let carries_nothing = self.header.recurrence.is_none() && self.running.is_none();
+        let has_columns = |running: &RunningSums| {
+            running.is_carried
+                && running.has_integer_terms()
+                && running.variable + 1 == self.header.variables.len()
+        };
+        let has_routine = self.header.recurrence.is_none() && self.running.as_ref().is_none_or(has_columns);
         let is_extreme = matches!(self.goal, Goal::Min | Goal::Max);
-        self.dialect.has_general_rewrites() && self.has_fractions && is_extreme && carries_nothing
+        self.dialect.has_general_rewrites() && self.has_fractions && is_extreme && has_routine
     }
 
     /// Returns whether a leading `let` may be neither an integer nor a fraction.
@@ -96,15 +101,16 @@ fn has_real_step(parts: Vec<&Expression>, constants: &[NumberSet]) -> bool {
                 if !dividends.contains(&ptr::from_ref(*expression)) =>
             {
                 let (base, exponent) = split_last_operand(&steps[..index]);
-                base.last() != Some(&PostfixStep::Negate) && is_fractional(exponent, constants)
+                let is_literal = matches!(base.last(), Some(PostfixStep::Integer(_)));
+                base.last() != Some(&PostfixStep::Negate) && is_fractional(exponent, is_literal, constants)
             }
             _ => step.is_of_analysis(),
         })
     })
 }
 
-/// Returns whether an exponent is mostly no integer. One such as `(n - 1)/2` is mostly meant to be one.
-fn is_fractional(exponent: &[PostfixStep], constants: &[NumberSet]) -> bool {
+/// Returns whether an exponent is mostly no integer. That of `2^((n - 1)/2)` is mostly meant to be one.
+fn is_fractional(exponent: &[PostfixStep], has_literal_base: bool, constants: &[NumberSet]) -> bool {
     /// What is known about a part of the exponent.
     #[derive(Clone, Copy)]
     struct Part {
@@ -122,7 +128,9 @@ fn is_fractional(exponent: &[PostfixStep], constants: &[NumberSet]) -> bool {
         let is_fractional = match (step, &operands[..]) {
             (PostfixStep::Number(number), _) => number.exponent < 0,
             (PostfixStep::Variable(slot), _) => constants.get(slot.0 as usize) == Some(&NumberSet::Reals),
-            (PostfixStep::Binary(BinaryOperator::Divide), [left, right]) if !left.varies || right.varies => {
+            (PostfixStep::Binary(BinaryOperator::Divide), [left, right])
+                if !has_literal_base || !left.varies || right.varies =>
+            {
                 true
             }
             (PostfixStep::Binary(BinaryOperator::FloorDivide), _) => false,

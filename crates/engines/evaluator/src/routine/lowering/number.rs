@@ -126,7 +126,7 @@ impl Number {
 }
 
 impl Lowering<'_> {
-    pub(super) fn has_fractions(&self) -> bool {
+    pub(super) fn has_general_rewrites(&self) -> bool {
         self.sides != SideRule::Digests
     }
 
@@ -175,7 +175,7 @@ impl Lowering<'_> {
     pub(super) fn variable(&mut self, slot: usize) -> Option<Number> {
         let number = match self.slots.get(slot)? {
             Some(number) => number.clone(),
-            None if self.has_fractions() => self.closed(self.constants.get(slot)?.clone())?,
+            None if self.has_general_rewrites() => self.closed(self.constants.get(slot)?.clone())?,
             None => return None,
         };
         self.count_copy(&number);
@@ -214,7 +214,7 @@ impl Lowering<'_> {
 
     /// Returns whether a step of these integers may give something else.
     pub(super) fn leaves_integers(&mut self, step: &PostfixStep, operands: &[&IntegerBounds]) -> bool {
-        if !self.has_fractions() {
+        if !self.has_general_rewrites() {
             return false;
         }
         match (step, operands) {

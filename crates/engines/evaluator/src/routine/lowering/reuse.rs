@@ -5,6 +5,7 @@ use job::expressions::HeaderCoverage;
 
 use super::{
     Lowering,
+    fractions::Fraction,
     number::{Expectation, Number},
     reals::Real,
 };
@@ -53,7 +54,9 @@ impl Lowering<'_> {
 
     fn written_loop(&mut self, form: &Form) -> Option<Number> {
         let outer = self.kept.len();
-        for steps in if self.keeps_terms { form.invariant_terms(self.slots.len()) } else { Vec::new() } {
+        for steps in
+            if self.has_general_rewrites() { form.invariant_terms(self.slots.len()) } else { Vec::new() }
+        {
             if !steps.iter().all(is_quick) && !self.kept.iter().any(|kept| std::ptr::eq(kept.steps, steps)) {
                 let is_missing = self.builder.new_register(IntegerBounds::boolean());
                 self.builder.assign(is_missing, &Bounded::constant(true))?;
@@ -235,11 +238,17 @@ impl Lowering<'_> {
     fn entry(&mut self, number: usize, operands: &[Bounded], coverage: &Bounded) -> Option<Number> {
         let read = &self.reads[number];
         self.count_units(TABLE_READ_UNITS_MAX + 2 * STEP_UNITS);
-        let value = if read.table.may_have_fractions() && self.expects(Expectation::Long) {
+        let value = if !read.table.may_have_fractions() || !self.expects(Expectation::Short) {
+            self.entry_part(number, EntryPart::Integer, operands)?.into()
+        } else if self.expects(Expectation::Long) {
             self.real_entry(number, operands)?
         } else {
-            self.entry_part(number, EntryPart::Integer, operands)?.into()
+            Number::Fraction(Fraction {
+                numerator: self.entry_part(number, EntryPart::Numerator, operands)?,
+                denominator: self.entry_part(number, EntryPart::Denominator, operands)?,
+            })
         };
+        self.count_copy(&value);
         for (header, _) in read.header_copies() {
             let events = HeaderCoverage::of(header, self.headers);
             for event in [events.reached, events.evaluated].into_iter().filter(|event| !event.is_empty()) {
@@ -270,9 +279,7 @@ impl Lowering<'_> {
             self.entry_part(number, part, operands)?,
             ExactSize { numerator: bits, denominator: bits },
         );
-        let value = self.bound(Number::Real(Real { is_rational, ..real }))?;
-        self.count_copy(&value);
-        Some(value)
+        self.bound(Number::Real(Real { is_rational, ..real }))
     }
 
     fn entry_part(&mut self, number: usize, part: EntryPart, operands: &[Bounded]) -> Option<Bounded> {
@@ -282,11 +289,13 @@ impl Lowering<'_> {
             EntryPart::Turns => IntegerBounds::new(0, i64::MAX),
             EntryPart::Ball { .. } => RegisterWidth::I128.bounds(),
             EntryPart::Integer if is_truth => IntegerBounds::boolean(),
-            EntryPart::Integer => IntegerBounds::unbounded(true),
+            EntryPart::Integer | EntryPart::Numerator => IntegerBounds::unbounded(true),
+            EntryPart::Denominator => IntegerBounds::new(1, i128::MAX),
         };
         let operation = Operation::Recall { read: u16::try_from(number).ok()?, part };
         let operands: Vec<_> = operands.iter().collect();
-        self.builder.compute(operation, &operands, &bounds, part == EntryPart::Integer, RegisterWidth::I128)
+        let is_guessed = matches!(part, EntryPart::Integer | EntryPart::Numerator | EntryPart::Denominator);
+        self.builder.compute(operation, &operands, &bounds, is_guessed, RegisterWidth::I128)
     }
 
     /// Returns the [`PackedEntry`] of a body that is one loop.
