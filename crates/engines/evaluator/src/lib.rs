@@ -8,6 +8,7 @@
 
 pub mod ball;
 mod cache;
+mod checksum;
 pub mod comparison;
 pub mod expression;
 pub mod lanes;

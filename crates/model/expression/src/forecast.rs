@@ -190,7 +190,7 @@ fn is_real(step: &PostfixStep) -> bool {
     match step {
         _ if step.is_of_analysis() => true,
         PostfixStep::Constant(_) => true,
-        PostfixStep::Call(function) => function.is_real(),
+        PostfixStep::Call(function) => function.is_irrational(),
         _ => false,
     }
 }

@@ -29,7 +29,7 @@ use super::{
     wording::worded,
     work::{EvalStop, WorkBudget, check_held, malformed, refuse},
 };
-use crate::{routine::SideRule, words::STEP_UNITS};
+use crate::{checksum::SideRule, words::STEP_UNITS};
 
 /// The memory that an evaluation holds is measured whenever values of this total size have been computed.
 const UNMEASURED_BITS_MAX: u64 = EVALUATION_HELD_BITS_MAX / 16;

@@ -58,7 +58,7 @@ use super::{
     value::{StackValue, TermValue},
     work::{EvalStop, bits, linear_units},
 };
-use crate::routine::FoldedChecksum;
+use crate::checksum::FoldedChecksum;
 
 /// The number of digits of an enclosed side that enter the checksum.
 const SIDE_DIGITS: u32 = 32;

@@ -38,7 +38,7 @@ use super::{
     variables::Variables,
     work::{EvalStop, WorkBudget, malformed, refuse},
 };
-use crate::routine::SideRule;
+use crate::checksum::SideRule;
 
 /// The value of a running sum, or of a variable of a `with`. Only a running sum can be refused.
 pub(crate) type Carried = Result<FixedValue, Refusal>;

@@ -11,7 +11,26 @@ use expression::{Scan, Table, TableKind, TableRead};
 use job::expressions::{Coverage, HeaderCoverage};
 
 use super::fixed::FixedValue;
-use crate::routine::{EntryPart, NO_ENTRY};
+
+/// The [`EntryPart::Coverage`] where a table has no entry.
+pub const NO_ENTRY: i64 = -1;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum EntryPart {
+    /// The events of the scan that its term records, or [`NO_ENTRY`].
+    Coverage,
+    Turns,
+    /// Its value. Defers unless there is one, and it is an integer.
+    Integer,
+    /// These defer unless its value is exact.
+    Numerator,
+    Denominator,
+    /// Its value as a ball. Defers a longer exact value, and with `is_rational` one that is not exact.
+    Ball {
+        exact_bits_max: u32,
+        is_rational: bool,
+    },
+}
 
 /// Computes the pages of one table, or finds them in the worker's memo.
 pub(crate) trait TableSource: Debug + Send + Sync {

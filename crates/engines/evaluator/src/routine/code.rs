@@ -5,8 +5,8 @@ use job::expressions::Coverage;
 use rug::Integer;
 
 use super::{
+    ChecksumKind, EntryPart,
     bounds::{IntegerBounds, RegisterWidth},
-    checksum::ChecksumKind,
 };
 use crate::ball::INTEGER_BITS;
 
@@ -119,26 +119,6 @@ pub enum Operation {
     Recall {
         read: u16,
         part: EntryPart,
-    },
-}
-
-/// The [`EntryPart::Coverage`] where a table has no entry.
-pub const NO_ENTRY: i64 = -1;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum EntryPart {
-    /// The events of the scan that its term records, or [`NO_ENTRY`].
-    Coverage,
-    Turns,
-    /// Its value. Defers unless there is one, and it is an integer.
-    Integer,
-    /// These defer unless its value is exact.
-    Numerator,
-    Denominator,
-    /// Its value as a ball. Defers a longer exact value, and with `is_rational` one that is not exact.
-    Ball {
-        exact_bits_max: u32,
-        is_rational: bool,
     },
 }
 

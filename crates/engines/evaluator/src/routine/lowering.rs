@@ -8,6 +8,7 @@
 mod coverage;
 mod fractions;
 mod gate;
+mod kinds;
 mod loops;
 mod number;
 mod powers;
@@ -29,12 +30,11 @@ use rug::{Integer, ops::Pow};
 pub(crate) use self::number::Expectation;
 use self::number::{Number, StackEntry};
 use super::{
+    ChecksumKind, SideRule,
     bounds::{IntegerBounds, RegisterWidth},
     builder::{Bounded, RoutineBuilder},
-    checksum::ChecksumKind,
     code::{Instruction, Operation, Register, Routine},
     polynomial::PendingPolynomial,
-    sides::SideRule,
 };
 use crate::{
     expression::{

@@ -9,28 +9,30 @@
 
 mod bounds;
 mod builder;
-mod checksum;
 mod code;
 mod inference;
 mod linear;
 mod lowering;
 mod points;
 mod polynomial;
-mod sides;
 
 pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
-    checksum::{ChecksumKind, FOLD_FACTORS, FoldedChecksum, STATE_FACTOR, STATE_SHIFT, STATE_START},
     code::{
-        BallOperation, EntryPart, FACTORIAL_ARGUMENT_MAX, Instruction, NO_ENTRY, Operand, Operation,
-        Register, Routine, RoutineGate,
+        BallOperation, FACTORIAL_ARGUMENT_MAX, Instruction, Operand, Operation, Register, Routine,
+        RoutineGate,
     },
     linear::{LinearArgument, Progression, SievedCall},
     points::{PointRun, PointTotals},
-    sides::{NEARNESS_SCALE, PrecisePoints, SideRule},
 };
 pub(crate) use self::{
     code::PackedEntry,
     lowering::{Expectation, RoutineSource},
-    sides::fraction_words,
+};
+pub use crate::{
+    checksum::{
+        ChecksumKind, FOLD_FACTORS, FoldedChecksum, NEARNESS_SCALE, PrecisePoints, STATE_FACTOR, STATE_SHIFT,
+        STATE_START, SideRule,
+    },
+    expression::tables::{EntryPart, NO_ENTRY},
 };

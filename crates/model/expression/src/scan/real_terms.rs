@@ -11,7 +11,7 @@ use crate::{BinaryOperator, Expression, Form, Function, PostfixStep, parts::with
 impl Function {
     /// Returns whether most of its values are not exact, even for integers.
     #[must_use]
-    pub fn is_real(self) -> bool {
+    pub fn is_irrational(self) -> bool {
         self.is_of_analysis()
             || self.has_balls()
             || matches!(self, Self::Zeta | Self::Gamma | Self::Erf | Self::Digamma | Self::Agm)
@@ -46,7 +46,8 @@ impl Function {
     /// may give a real number, and those that `%` does not compute.
     #[must_use]
     pub fn is_evidence(self) -> bool {
-        !self.is_real() && !matches!(self, Self::Abs | Self::Min | Self::Max | Self::Fib | Self::Factorial)
+        !self.is_irrational()
+            && !matches!(self, Self::Abs | Self::Min | Self::Max | Self::Fib | Self::Factorial)
     }
 }
 
@@ -96,7 +97,7 @@ fn has_real_step(parts: Vec<&Expression>, constants: &[NumberSet]) -> bool {
         let steps = expression.steps();
         steps.iter().enumerate().any(|(index, step)| match step {
             PostfixStep::Constant(_) => true,
-            PostfixStep::Call(function) => function.is_real(),
+            PostfixStep::Call(function) => function.is_irrational(),
             PostfixStep::Binary(BinaryOperator::Power)
                 if !dividends.contains(&ptr::from_ref(*expression)) =>
             {

@@ -89,7 +89,7 @@ impl Expression {
         steps.iter().enumerate().any(|(index, step)| match step {
             PostfixStep::Call(function) => {
                 let has_no_routine =
-                    *function == Function::Bernoulli || (function.is_real() && !function.has_balls());
+                    *function == Function::Bernoulli || (function.is_irrational() && !function.has_balls());
                 has_no_routine && split_last_operand(&steps[..=index]).1.iter().any(may_vary)
             }
             PostfixStep::Form(form) if let Form::Reduce { reducer, header, .. } = &**form => {

@@ -9,6 +9,7 @@ use rug::Float;
 use super::Evaluator;
 use crate::{
     ball::{Ball, size_word},
+    checksum::{SideRule, fraction_words},
     expression::{
         enclosed::{EnclosureResult, PRECISION_BITS_FIRST},
         evidence::Evidence,
@@ -17,7 +18,6 @@ use crate::{
         value::{StackValue, TermValue},
         work::{EvalStop, bits, integer_bits, linear_units, malformed, product_units},
     },
-    routine::{SideRule, fraction_words},
 };
 
 impl Evaluator<'_> {

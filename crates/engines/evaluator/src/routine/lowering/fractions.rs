@@ -3,7 +3,10 @@
 use expression::{BinaryOperator, Comparison, Function};
 use rug::Integer;
 
-use super::{Lowering, number::Number};
+use super::{
+    Lowering,
+    number::{Fraction, Number},
+};
 use crate::{
     expression::work_bounds::ExactSize,
     routine::{
@@ -11,25 +14,6 @@ use crate::{
         builder::Bounded,
     },
 };
-
-/// It need not be in lowest terms.
-#[derive(Debug, Clone)]
-pub(super) struct Fraction {
-    pub(super) numerator: Bounded,
-    /// Positive.
-    pub(super) denominator: Bounded,
-}
-
-impl Fraction {
-    pub(super) fn whole(numerator: Bounded) -> Self {
-        Self { numerator, denominator: Bounded::constant(1) }
-    }
-
-    pub(super) fn size(&self) -> ExactSize {
-        let denominator = Integer::from(&self.denominator.bounds.max - 1).significant_bits();
-        ExactSize { numerator: self.numerator.bounds.bits().into(), denominator: denominator.into() }
-    }
-}
 
 impl Lowering<'_> {
     /// Returns `None` for a real number.

@@ -5,7 +5,7 @@ use job::expressions::{Coverage, HeaderCoverage};
 
 use super::Lowering;
 use crate::routine::{
-    checksum::STATE_START,
+    STATE_START,
     code::{Instruction, Operand, Operation, RoutineGate},
 };
 

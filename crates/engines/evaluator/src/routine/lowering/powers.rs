@@ -5,9 +5,8 @@ use rug::Integer;
 
 use super::{
     Lowering,
-    fractions::Fraction,
-    number::{Expectation, Number},
-    reals::{Real, RealStep, exact_ball},
+    number::{Expectation, Fraction, Number, Real},
+    reals::{RealStep, exact_ball},
 };
 use crate::{
     expression::work_bounds::ExactSize,

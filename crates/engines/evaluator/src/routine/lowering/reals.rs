@@ -7,10 +7,13 @@ use expression::{BinaryOperator, Comparison, Function};
 use rug::Rational;
 use wire::limits::{EXACT_BITS_MAX, ROOT_DEGREE_MAX};
 
-use super::{Lowering, fractions::Fraction, number::Number};
+use super::{
+    Lowering,
+    number::{Fraction, Number, Real},
+};
 use crate::{
     ball::Ball,
-    expression::{closed::ClosedValue, work_bounds::ExactSize},
+    expression::work_bounds::ExactSize,
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
@@ -23,42 +26,6 @@ use crate::{
 const EXACT_SIZE_BITS_MAX: u64 = EXACT_BITS_MAX / 8;
 /// An exact value may have one bit for so many units of a point's budget. Some ten operations on it then fit that budget.
 const UNITS_PER_EXACT_BIT: u64 = 1 << 10;
-
-#[derive(Debug, Clone)]
-pub(super) struct Real {
-    /// Holds [`Ball::to_bits`] of a valid ball.
-    pub(super) ball: Bounded,
-    /// Its size wherever exact arithmetic keeps it exact. `None` if that is nowhere.
-    pub(super) exact: Option<ExactSize>,
-    /// Whether that is everywhere.
-    pub(super) is_rational: bool,
-    /// The work for enclosing it. That has been counted once.
-    pub(super) code_units: u64,
-    pub(super) closed: Option<ClosedValue>,
-}
-
-impl Real {
-    /// A value that is exact nowhere.
-    pub(super) fn enclosed(ball: Bounded, code_units: u64) -> Self {
-        Self { ball, exact: None, is_rational: false, code_units, closed: None }
-    }
-
-    /// A value that is exact everywhere.
-    pub(super) fn rational(ball: Bounded, size: ExactSize) -> Self {
-        Self { ball, exact: Some(size), is_rational: true, code_units: 0, closed: None }
-    }
-
-    /// Returns a value in `ball` that is one of these two.
-    pub(super) fn or(&self, other: &Self, ball: Bounded) -> Self {
-        Self {
-            ball,
-            exact: self.exact.into_iter().chain(other.exact).reduce(ExactSize::hull),
-            is_rational: self.is_rational && other.is_rational,
-            code_units: self.code_units.max(other.code_units),
-            closed: None,
-        }
-    }
-}
 
 /// What exact arithmetic does in a step.
 #[derive(Clone, Copy)]

@@ -5,16 +5,15 @@ use job::expressions::HeaderCoverage;
 
 use super::{
     Lowering,
-    fractions::Fraction,
-    number::{Expectation, Number},
-    reals::Real,
+    number::{Expectation, Fraction, Number, Real},
 };
 use crate::{
     expression::work_bounds::ExactSize,
     routine::{
+        EntryPart, NO_ENTRY,
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
-        code::{EntryPart, Instruction, NO_ENTRY, Operand, Operation, PackedEntry, Register},
+        code::{Instruction, Operand, Operation, PackedEntry, Register},
     },
     words::{STEP_UNITS, TABLE_READ_UNITS_MAX},
 };

@@ -2,12 +2,16 @@
 
 use expression::{BinaryOperator, Comparison, Function, PostfixStep};
 
-use super::{Lowering, fractions::Fraction, number::Number, reals::exact_ball};
+use super::{
+    Lowering,
+    number::{Fraction, Number},
+    reals::exact_ball,
+};
 use crate::routine::{
+    NEARNESS_SCALE, PrecisePoints, SideRule,
     bounds::{IntegerBounds, RegisterWidth},
     builder::Bounded,
     code::{BallOperation as B, Operation},
-    sides::{NEARNESS_SCALE, PrecisePoints, SideRule},
 };
 
 impl Lowering<'_> {

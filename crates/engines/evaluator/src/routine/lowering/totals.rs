@@ -5,9 +5,8 @@ use rug::Integer;
 
 use super::{
     Lowering,
-    fractions::Fraction,
-    number::{Expectation, Number},
-    reals::{Real, exact_ball},
+    number::{Expectation, Fraction, Number, Real},
+    reals::exact_ball,
 };
 use crate::{
     expression::work_bounds::ExactSize,

@@ -7,7 +7,7 @@
 //! 3. at the end of each loop that stands in no other, the number of its turns;
 //! 4. the term of a `sum`, `product`, `min` or `max`.
 //!
-//! A [`SideRule`](super::SideRule) says what stands for a side that is no integer.
+//! A [`SideRule`] says what stands for a side that is no integer.
 //!
 //! A loop is a reducer or an iteration, with its bounds or its start. Its turns are the points that it has begun, filtered
 //! or not, or the evaluations of `next`.
@@ -25,6 +25,11 @@
 //!
 //! From version 7 of answers on, a point that the scan's [gate](expression::Gate) rejects has the checksum 0. A routine
 //! gets that by absorbing only [`STATE_START`].
+
+mod sides;
+
+pub(crate) use self::sides::fraction_words;
+pub use self::sides::{NEARNESS_SCALE, PrecisePoints, SideRule};
 
 /// All are odd.
 pub const FOLD_FACTORS: [u32; 4] = [1, 0x85eb_ca6b, 0xc2b2_ae35, 0x27d4_eb2f];

@@ -36,7 +36,7 @@ pub enum SideRule {
 /// [`Self::MODULUS`], whose coefficients are the variables. The last variable is its constant term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PrecisePoints {
-    pub(super) key: i128,
+    pub(crate) key: i128,
 }
 
 impl SideRule {
