@@ -5,7 +5,7 @@ use std::{num::NonZeroUsize, sync::Arc};
 
 use arithmetic::control::Control;
 
-use crate::sieve::BasePrimes;
+use crate::{ranks::PrimeRanks, sieve::SieveStore};
 
 /// A cache may always take this much. It is part of the memory that a worker leaves free for expressions.
 const BYTES_MIN: u64 = 16 << 20;
@@ -18,7 +18,8 @@ const MEMO_BYTES_MAX: u64 = 64 << 20;
 #[derive(Debug)]
 pub struct ScanCache {
     bytes: u64,
-    pub(crate) sieves: BasePrimes,
+    pub(crate) sieves: SieveStore,
+    pub(crate) ranks: PrimeRanks,
 }
 
 impl Default for ScanCache {
@@ -34,13 +35,14 @@ impl ScanCache {
         SHARED_BYTES + THREAD_BYTES * threads.get() as u64
     }
 
-    /// Returns an empty cache that grows to at most `bytes`, or to 16 MiB if that is more.
+    /// Returns an empty cache that grows to about `bytes`. Even the smallest has room for the base primes, and for the
+    /// counts of primes of one evaluation.
     #[must_use]
     pub fn within(bytes: u64) -> Self {
         let bytes = bytes.max(BYTES_MIN);
         let memo_bytes = (bytes / 4).min(MEMO_BYTES_MAX);
-        let _ = memo_bytes;
-        Self { bytes, sieves: BasePrimes::default() }
+        let rest = usize::try_from(bytes - memo_bytes).unwrap_or(usize::MAX);
+        Self { bytes, sieves: SieveStore::within(rest / 4 * 3), ranks: PrimeRanks::within(rest / 4) }
     }
 
     /// Lets the computation of `control` use this cache. It must not have begun.

@@ -10,6 +10,7 @@ mod cache;
 pub mod comparison;
 pub mod expression;
 pub mod lanes;
+mod ranks;
 pub mod routine;
 pub mod scan;
 mod sieve;

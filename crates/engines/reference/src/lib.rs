@@ -21,5 +21,5 @@ mod work;
 pub use self::{
     evaluation::{Answer, Evaluation, Trace, Traced, VariableValues},
     value::Value,
-    work::{Limits, Result, Stop},
+    work::{Limits, PrimeClaims, Result, Stop},
 };

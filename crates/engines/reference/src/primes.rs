@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rug::{Integer, integer::IsPrime, ops::Pow};
 
-use crate::work::{Result, Stop, Work, require};
+use crate::work::{PrimeClaims, Result, Stop, Work, require};
 
 /// With this many rounds, GMP runs the test of Baillie and PSW, which no composite number below 2^64 passes.
 const PRIME_TEST_ROUNDS: u32 = 24;
@@ -14,6 +14,9 @@ const COUNTED_MAX: u64 = 1 << 48;
 /// The cost of a step of Pollard's method, or of one divisor, in multiplications.
 const RHO_STEP_PRODUCTS: u64 = 50;
 const DIVISORS_MAX: usize = 1 << 22;
+/// A step from a claim passes so many numbers, or so many primes.
+const STEP_NUMBERS: u64 = 100;
+const STEP_PRIMES: u64 = 4;
 
 pub(crate) fn is_prime(work: &mut Work<'_>, n: &Integer) -> Result<bool> {
     if *n < 2 {
@@ -106,6 +109,15 @@ pub(crate) fn divisors(work: &mut Work<'_>, n: &Integer) -> Result<Vec<Integer>>
     Ok(divisors)
 }
 
+fn count_units(x: u64) -> u64 {
+    4 * x.isqrt() * x.isqrt().isqrt()
+}
+
+/// Returns the claims, if `units` would leave too little work for the rest of the evaluation.
+fn claims_instead_of<'c>(work: &Work<'c>, units: u64) -> Option<&'c dyn PrimeClaims> {
+    work.claims.filter(|_| units > work.limits.work_units.saturating_sub(work.spent_units) / 10 * 9)
+}
+
 /// Counts the primes up to `x`, by Legendre's recurrence. Sifting by a prime p removes, of the numbers up to v, the
 /// products of p and a number from p to v / p that is left.
 #[expect(clippy::cast_possible_truncation, reason = "an index is at most the root of `COUNTED_MAX`")]
@@ -114,8 +126,15 @@ pub(crate) fn count_up_to(work: &mut Work<'_>, x: &Integer) -> Result<u64> {
         return Ok(0);
     }
     let x = x.to_u64().filter(|x| *x <= COUNTED_MAX).ok_or(Stop::TooLarge)?;
+    let start = x.saturating_sub(STEP_NUMBERS);
+    if let Some(claimed) =
+        claims_instead_of(work, count_units(x)).and_then(|claims| claims.count_up_to(start))
+    {
+        return (start + 1..=x)
+            .try_fold(claimed, |count, n| Ok(count + u64::from(is_prime(work, &n.into())?)));
+    }
     let root = x.isqrt();
-    work.charge(4 * root * root.isqrt())?;
+    work.charge(count_units(x))?;
     // All values of x / k, descending, and for each how many numbers from 2 up to it are left.
     let bounds: Vec<u64> = (1..=root).map(|k| x / k).chain((1..x / root).rev()).collect();
     let mut left: Vec<u64> = bounds.iter().map(|bound| bound - 1).collect();
@@ -142,6 +161,12 @@ pub(crate) fn nth(work: &mut Work<'_>, n: &Integer) -> Result<Integer> {
     let mut below = Integer::from(1);
     let mut missing = n;
     let mut gap = u64::from(n.ilog2()) * 2 / 3 + 1;
+    // The jumps take about eight counts.
+    let claims = claims_instead_of(work, 8 * count_units(n * gap));
+    if let Some(claimed) = claims.and_then(|claims| claims.nth(n.checked_sub(STEP_PRIMES)?)) {
+        below = claimed.into();
+        missing = STEP_PRIMES;
+    }
     while missing > STEPPED_MAX {
         let further = Integer::from(&below + missing * gap);
         match count_up_to(work, &further)? {

@@ -33,7 +33,15 @@ pub struct Limits<'c> {
     pub is_cancelled: &'c dyn Fn() -> bool,
 }
 
+/// What another evaluator claims about primes. Where counting them is too costly, the reference steps on from a claim for a
+/// smaller argument. Its result is then only as right as that claim.
+pub trait PrimeClaims {
+    fn count_up_to(&self, x: u64) -> Option<u64>;
+    fn nth(&self, n: u64) -> Option<u64>;
+}
+
 pub(crate) struct Work<'c> {
+    pub(crate) claims: Option<&'c dyn PrimeClaims>,
     pub(crate) limits: Limits<'c>,
     pub(crate) spent_units: u64,
     /// Whether a function has been enclosed, even if its interval was a single number.

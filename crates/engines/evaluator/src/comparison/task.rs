@@ -10,12 +10,13 @@ use std::{
 
 use arithmetic::control::{Cancelled, Control};
 use job::expressions::{ComparedPlace, Difference, ScanTask};
-use reference::{Evaluation, Limits};
+use reference::{Evaluation, Limits, PrimeClaims};
 
 use super::{
     allowance::{self, INDEBTED_POINT_UNITS_MAX, POINT_UNITS_MAX},
     written::{PRECISION_BITS, WrittenScan},
 };
+use crate::{cache::ScanCache, ranks::RankQuestion};
 
 /// A task compares something in its first chunk, and then in every chunk whose number is a power of this, even if its
 /// thread is in debt.
@@ -135,12 +136,23 @@ impl Comparison {
             work_units,
             precision_bits: PRECISION_BITS,
             is_cancelled: &is_cancelled,
-        }))
+        })
+        .with_claims(self))
     }
 
     /// Keeps a difference, and returns the error that stops the scan.
     pub(super) fn report(&self, difference: Difference) -> Cancelled {
         self.difference.get_or_init(|| difference);
         Cancelled
+    }
+}
+
+impl PrimeClaims for Comparison {
+    fn count_up_to(&self, x: u64) -> Option<u64> {
+        ScanCache::of(&self.control).ranks.recall(RankQuestion::CountUpTo(x))
+    }
+
+    fn nth(&self, n: u64) -> Option<u64> {
+        ScanCache::of(&self.control).ranks.recall(RankQuestion::Nth(n))
     }
 }

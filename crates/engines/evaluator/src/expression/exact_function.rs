@@ -12,12 +12,10 @@ use wire::limits::ROOT_DEGREE_MAX;
 use super::{
     bernoulli::bernoulli,
     exact::perfect_root,
-    multiplicative,
-    nth_prime::nth_prime,
-    number_theory,
+    multiplicative, number_theory,
     partitions::partitions,
     prime::{next_prime, previous_prime},
-    prime_count::prime_count,
+    prime_count::{nth_prime, prime_count},
     radix::for_each_digit,
     value::StackValue,
     work::{

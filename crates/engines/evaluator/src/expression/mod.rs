@@ -91,7 +91,6 @@ mod literal;
 mod long;
 mod loops;
 mod multiplicative;
-mod nth_prime;
 mod number_theory;
 mod partitions;
 mod planning;

@@ -12,7 +12,7 @@ use job::expressions::{
     Coverage, HeaderCoverage, Message, Refusal, RefusalKind, ScanValue, Uncertainty, Words,
 };
 use rug::Integer;
-use wire::limits::{CARRIED_BITS_MAX, WORK_UNITS_MAX};
+use wire::limits::{CARRIED_BITS_MAX, RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX};
 
 use self::values::VariableCode;
 pub(crate) use self::{
@@ -34,6 +34,7 @@ use super::{
     variables::Variables,
     work::{EvalStop, WorkBudget, malformed, refuse},
 };
+use crate::ranks::RankAccount;
 
 /// The value of a running sum, or of a variable of a `with`. Only a running sum can be refused.
 pub(crate) type Carried = Result<FixedValue, Refusal>;
@@ -285,7 +286,12 @@ impl<'s> PointEvaluator<'s> {
     }
 
     fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
-        let arithmetic = Arithmetic::new(self.rules.answers, WorkBudget::new(units, self.rules.control));
+        let mut arithmetic = Arithmetic::new(self.rules.answers, WorkBudget::new(units, self.rules.control));
+        // A short trial must stay short.
+        if let Some(account) = arithmetic.work.ranks.as_mut().filter(|_| units >= RANGE_VALUE_WORK_UNITS_MAX)
+        {
+            *account = RankAccount::of_point();
+        }
         Evaluator::new(&self.code, arithmetic, Variables::new(&self.constants, point), evidence)
     }
 

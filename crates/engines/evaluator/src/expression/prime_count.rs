@@ -1,21 +1,16 @@
-//! Counts the primes up to x in about x^(3/4) / ln(x)^2 steps, and 8 sqrt(x) bytes.
-//!
-//! Let S(v) count the odd numbers from 3 to v that a sieve of Eratosthenes has left so far. Sieving with the odd prime p
-//! removes, for v >= p^2, the multiples p * m where m is at least p and still left:
-//!
-//! ```text
-//! S(v) -= S(v / p) - (the number of odd primes below p)
-//! ```
-//!
-//! After all primes up to sqrt(x), S(x) counts the odd primes. The recurrence needs S only at v <= sqrt(x), and at
-//! v = x / k for k <= sqrt(x). After the prime p, it needs only those k that have no prime factor up to p.
+//! Evaluates `prime_pi` and `prime`, and charges for them.
 
+use expression::Function;
 use job::expressions::{Message, RefusalKind, Words};
 use rug::Integer;
-use wire::limits::PRIME_PI_DIGITS_MAX;
+use wire::limits::{PRIME_INDEX_DIGITS_MAX, PRIME_PI_DIGITS_MAX};
 
-use super::work::{EvalStop, WorkBudget, refuse, shown};
-use crate::words;
+use super::work::{EvalStop, WorkBudget, malformed, refuse, shown};
+use crate::{
+    cache::ScanCache,
+    ranks::{RankAccount, RankQuestion, count_units},
+    words,
+};
 
 pub(super) fn prime_count(work: &mut WorkBudget<'_>, x: &Integer) -> Result<u64, EvalStop> {
     if *x < 3 {
@@ -25,58 +20,47 @@ pub(super) fn prime_count(work: &mut WorkBudget<'_>, x: &Integer) -> Result<u64,
         let message = Words::PrimePiHuge.of([shown(&x.into()), Message::shown(PRIME_PI_DIGITS_MAX)]);
         return Err(refuse(RefusalKind::Size, message));
     };
-    work.charge(count_units(x))?;
-    count_primes(work, x)
-}
-
-/// Returns the cost of [`count_primes`].
-pub(super) fn count_units(x: u64) -> u64 {
-    let root = x.isqrt();
-    200 + 60 * root + root * root.isqrt() / 4
-}
-
-/// Returns the position of the largest odd number up to `v` among the odd numbers. That is also S(v) at the start.
-fn position(v: u64) -> usize {
-    ((v - 1) / 2) as usize
-}
-
-/// `x` must be at least 3. The caller charges for it.
-#[expect(clippy::cast_possible_truncation, reason = "the root fits 32 bits")]
-pub(super) fn count_primes(work: &mut WorkBudget<'_>, x: u64) -> Result<u64, EvalStop> {
-    let root = x.isqrt();
-    let odd_numbers = || (1..=root as u32).step_by(2);
-    // S(v) and S(x / k), at the positions of v and k.
-    let mut small: Vec<u32> = odd_numbers().map(|v| v / 2).collect();
-    let mut large: Vec<u64> = odd_numbers().map(|k| (x / u64::from(k) - 1) / 2).collect();
-    // The k above 1 that are still needed are those from `first` on.
-    let mut divisors: Vec<u32> = odd_numbers().skip(1).collect();
-    let mut first = 0;
-    for (smaller_primes, prime) in (0_u32..).zip(words::primes().skip(1).take_while(|prime| *prime <= root)) {
-        work.charge(0)?;
-        if prime * prime <= root {
-            divisors.retain(|k| k % prime as u32 != 0);
-        } else {
-            // Only primes are left.
-            first += 1;
-        }
-        let quotient = x / prime;
-        let divisor_max = quotient / prime;
-        let needed = [1].iter().chain(&divisors[first..]).map(|k| u64::from(*k));
-        for k in needed.take_while(|k| *k <= divisor_max) {
-            let left = if k * prime <= root {
-                large[position(k * prime)]
-            } else {
-                small[position(quotient / k)].into()
-            };
-            large[position(k)] -= left - u64::from(smaller_primes);
-        }
-        // For odd m, the v from p * m to below p * (m + 2) share S(v / p). Descending order reads it before it changes.
-        for index in (position(prime)..=position(root / prime)).rev() {
-            let removed = small[index] - smaller_primes;
-            for count in small[position(prime * (2 * index as u64 + 1))..].iter_mut().take(prime as usize) {
-                *count -= removed;
-            }
-        }
+    if x < words::SIEVE_END && work.ranks.is_none() {
+        work.charge(count_units(x))?;
     }
-    Ok(large[0] + 1)
+    call(work, Function::PrimePi, x)
+}
+
+/// `n` must be positive.
+pub(super) fn nth_prime(work: &mut WorkBudget<'_>, n: &Integer) -> Result<u64, EvalStop> {
+    let Some(n) = n.to_u64().filter(|n| *n <= 10_u64.pow(PRIME_INDEX_DIGITS_MAX)) else {
+        let message = Words::PrimeIndexHuge.of([shown(&n.into()), Message::shown(PRIME_INDEX_DIGITS_MAX)]);
+        return Err(refuse(RefusalKind::Size, message));
+    };
+    call(work, Function::Prime, n)
+}
+
+fn call(work: &mut WorkBudget<'_>, function: Function, argument: u64) -> Result<u64, EvalStop> {
+    match RankQuestion::of(function, argument.into()) {
+        Some(question) => answer(work, question),
+        None => words::call(function, &[argument.into()])
+            .and_then(|listed| listed.try_into().ok())
+            .ok_or_else(malformed),
+    }
+}
+
+/// Continues [`words::call`] beyond the table of small primes, as the lanes do.
+pub(super) fn far_call(
+    work: &mut WorkBudget<'_>,
+    function: Function,
+    argument: i128,
+) -> Result<Option<i128>, EvalStop> {
+    let question = RankQuestion::of(function, argument).filter(|_| work.ranks.is_some());
+    question.map(|question| answer(work, question).map(i128::from)).transpose()
+}
+
+fn answer(work: &mut WorkBudget<'_>, question: RankQuestion) -> Result<u64, EvalStop> {
+    let units = work.ranks.as_mut().map_or_else(|| question.units_alone(), |account| account.enter(question));
+    if let Err(stop) = work.charge(units) {
+        // The evaluation may go on after a refusal, and has not paid.
+        work.ranks.iter_mut().for_each(RankAccount::forget);
+        return Err(stop);
+    }
+    let control = work.control();
+    Ok(ScanCache::with(control, |cache| cache.ranks.answer(question, control))?)
 }

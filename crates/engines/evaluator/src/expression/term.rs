@@ -23,6 +23,7 @@ use super::{
     exact_function::{self, root_degree},
     history::{self, SideMemory},
     long,
+    prime_count::far_call,
     relation::evident_order,
     rules::AnswerRules,
     sharing::Sharing,
@@ -30,7 +31,10 @@ use super::{
     wide,
     work::{EvalStop, WorkBudget, check_bits, malformed, refuse},
 };
-use crate::words::{self, STEP_UNITS, WIDE_STEP_UNITS};
+use crate::{
+    ranks::RankAccount,
+    words::{self, STEP_UNITS, WIDE_STEP_UNITS},
+};
 
 /// Rounding with extra precision may use one in this many parts of the remaining work budget.
 const ROUNDING_SHARES: u64 = 4;
@@ -55,7 +59,8 @@ impl<'c> Arithmetic<'c> {
         Self::with_limits(rules, work, PrecisionLimits::for_digits(rules.digits()))
     }
 
-    pub(super) fn with_limits(rules: AnswerRules, work: WorkBudget<'c>, limits: PrecisionLimits) -> Self {
+    pub(super) fn with_limits(rules: AnswerRules, mut work: WorkBudget<'c>, limits: PrecisionLimits) -> Self {
+        work.ranks = rules.answers.dialect().has_general_rewrites().then(RankAccount::default);
         Self {
             work,
             rules,
@@ -264,7 +269,10 @@ impl<'c> Arithmetic<'c> {
             *operand = word;
             bits = bits.max(word_bits(word));
         }
-        let result = operands.get(..arguments.len()).and_then(|operands| words::call(function, operands));
+        let mut result = operands.get(..arguments.len()).and_then(|operands| words::call(function, operands));
+        if result.is_none() {
+            result = far_call(&mut self.work, function, operands[0])?;
+        }
         if result.is_some() {
             self.work.charge(words::call_units(function, bits))?;
         }

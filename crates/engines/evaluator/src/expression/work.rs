@@ -11,6 +11,8 @@ use job::expressions::{Message, Refusal, RefusalKind, Words};
 use rug::{Integer, Rational};
 use wire::limits::{EVALUATION_HELD_BITS_MAX, EXACT_BITS_MAX};
 
+use crate::ranks::RankAccount;
+
 /// The reason that an evaluation ends without a value.
 #[derive(Debug)]
 pub enum EvalStop {
@@ -63,6 +65,8 @@ pub(super) struct WorkBudget<'c> {
     remaining: u64,
     denied: Option<u64>,
     paid_tables: Vec<Table>,
+    /// `None` in the versions that charge each `prime_pi` and `prime` alone.
+    pub(super) ranks: Option<RankAccount>,
     /// Whether an enclosure has stayed wider than its precision, because its share of the budget did not suffice.
     pub(super) has_fallen_short: bool,
     /// Whether special functions use their methods for long values. Answers do not, because their costs are versioned.
@@ -78,6 +82,7 @@ impl<'c> WorkBudget<'c> {
             remaining: limit,
             denied: None,
             paid_tables: Vec::new(),
+            ranks: None,
             has_fallen_short: false,
             allows_long_values: false,
         }
@@ -125,6 +130,10 @@ impl<'c> WorkBudget<'c> {
         self.denied.map(|denied| DeniedCharge { limit: self.limit, spent: self.spent(), denied })
     }
 
+    pub(super) fn control(&self) -> &'c Control {
+        self.control
+    }
+
     pub(super) fn spent(&self) -> u64 {
         self.limit - self.remaining
     }
@@ -141,10 +150,15 @@ impl<'c> WorkBudget<'c> {
         attempt: impl FnOnce(&mut Self) -> Result<T, EvalStop>,
     ) -> Result<Option<T>, EvalStop> {
         let allowance = self.remaining / shares;
-        let mut part =
-            Self { remaining: allowance, paid_tables: std::mem::take(&mut self.paid_tables), ..*self };
+        let mut part = Self {
+            remaining: allowance,
+            paid_tables: std::mem::take(&mut self.paid_tables),
+            ranks: self.ranks.take(),
+            ..*self
+        };
         let result = attempt(&mut part);
         self.remaining -= allowance - part.remaining;
+        self.ranks = part.ranks;
         self.paid_tables = part.paid_tables;
         self.has_fallen_short = part.has_fallen_short;
         match result {

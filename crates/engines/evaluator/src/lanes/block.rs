@@ -132,7 +132,7 @@ impl<'a> PointBlock<'a, '_> {
         let mut offset = 0;
         while offset < length {
             self.runner.control.check()?;
-            let (stretch, points) = self.runner.sieves.next_stretch(argument, offset..length);
+            let (stretch, points) = self.runner.sieves.next_stretch(argument, placed.run, offset);
             let passed = match stretch {
                 GateStretch::Unsieved => {
                     self.add_consecutive(placed, offset..offset + points).map(|()| points)?
@@ -268,6 +268,7 @@ impl<'a> PointBlock<'a, '_> {
             self.runner.mixed.clear();
             self.runner.mixed.resize(lanes, None);
         }
+        self.runner.ranks.begin_block();
         self.load_inputs();
         self.runner.run_once(&code.frame, lanes)?;
         self.store_terms();

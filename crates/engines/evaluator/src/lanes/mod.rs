@@ -16,6 +16,7 @@ mod divisor;
 mod instruction_set;
 mod kernels;
 mod memory;
+mod ranks;
 mod runner;
 mod scalar;
 mod sieving;
@@ -32,7 +33,7 @@ pub use self::{
     instruction_set::InstructionSet,
 };
 use arithmetic::control::{Cancelled, Control};
-use expression::Goal;
+use expression::{Goal, Scan};
 
 use crate::{
     cache::ScanCache,
@@ -48,6 +49,10 @@ pub struct LaneCode {
     instructions: InstructionSet,
     /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
     idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
+    /// The values of the last variable, if they are known and the same in all rows.
+    row: Option<RangeInclusive<i128>>,
+    /// Whether it answers `prime_pi` and `prime` beyond the table of small primes.
+    has_far_ranks: bool,
 }
 
 impl LaneCode {
@@ -64,7 +69,15 @@ impl LaneCode {
             goal: routine.goal,
             instructions,
             idle_buffers: Mutex::default(),
+            row: None,
+            has_far_ranks: false,
         }
+    }
+
+    /// Tells it the scan whose points it gets.
+    pub(crate) fn for_scan(self, scan: &Scan) -> Self {
+        let row = scan.box_sides.last().filter(|_| scan.box_sides.len() == scan.header.variables.len());
+        Self { row: row.cloned(), has_far_ranks: scan.dialect.has_general_rewrites(), ..self }
     }
 
     pub(crate) fn goal(&self) -> Goal {
@@ -110,8 +123,15 @@ impl LaneCode {
         let reused = idle_buffers().pop();
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
         let cache = ScanCache::of(control);
-        let sieves = sieving::BlockSieves::new(&cache.sieves, code);
-        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, control);
+        let source = sieving::WindowSource {
+            store: &cache.sieves,
+            row: self.row.as_ref(),
+            calls: code.sieved_calls.len(),
+            control,
+        };
+        let ranks = ranks::BlockRanks::new(self.has_far_ranks.then_some(&cache.ranks), control);
+        let sieves = sieving::BlockSieves::new(source, code);
+        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, ranks, control);
         let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);
         result

@@ -14,6 +14,7 @@ use super::{
     instruction_set::InstructionSet,
     kernels::StepCursor,
     memory::LaneMemory,
+    ranks::BlockRanks,
     scalar::{PackedLanes, ScalarLanes, two_limbs},
     sieving::BlockSieves,
 };
@@ -31,6 +32,7 @@ pub(super) struct FrameRunner<'a> {
     /// The checksum of the kind `Mixed` for each lane, once it has absorbed a value.
     pub(super) mixed: Vec<Option<MixedEvidence>>,
     pub(super) sieves: BlockSieves<'a>,
+    pub(super) ranks: BlockRanks<'a>,
     packed: PackedLanes,
     exhausted_points: usize,
 }
@@ -40,6 +42,7 @@ impl<'a> FrameRunner<'a> {
         memory: LaneMemory<'a>,
         instructions: InstructionSet,
         sieves: BlockSieves<'a>,
+        ranks: BlockRanks<'a>,
         control: &'a Control,
     ) -> Self {
         Self {
@@ -48,6 +51,7 @@ impl<'a> FrameRunner<'a> {
             control,
             mixed: Vec::new(),
             sieves,
+            ranks,
             packed: PackedLanes::default(),
             exhausted_points: 0,
         }
@@ -74,6 +78,7 @@ impl<'a> FrameRunner<'a> {
             };
             let selected = ScalarLanes { memory, mask, deferred: frame.deferred, lanes: cursor.lanes };
             match &frame.calls[call as usize] {
+                LaneCall::Scalar(step) if self.ranks.answer(step, selected) => {}
                 LaneCall::Scalar(step) => selected.run(step, &mut self.packed),
                 LaneCall::Sieved(step) => {
                     let mask = self.sieves.answer(step, selected);

@@ -156,10 +156,10 @@ impl ScalarLanes<'_> {
     }
 
     #[inline]
-    fn map<const OPERANDS: usize>(
+    pub(super) fn map<const OPERANDS: usize>(
         self,
         step: &ScalarStep,
-        function: impl Fn([i128; OPERANDS]) -> Option<i128>,
+        mut function: impl FnMut([i128; OPERANDS]) -> Option<i128>,
     ) {
         let load = self.load(step);
         let store = self.store(step);

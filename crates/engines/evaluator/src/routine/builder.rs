@@ -19,7 +19,7 @@ use super::{
     code::{Instruction, Operand, Operation, Register},
     inference,
 };
-use crate::words;
+use crate::{ranks::RankQuestion, words};
 
 /// An operand, with what is known about it at this place of the code.
 #[derive(Debug, Clone)]
@@ -242,7 +242,9 @@ impl RoutineBuilder {
         }
         let constants: Option<Vec<i128>> =
             arguments.iter().map(|argument| argument.as_constant()?.to_i128()).collect();
-        if let Some(constants) = constants {
+        if let Some(constants) =
+            constants.filter(|constants| RankQuestion::of(function, constants[0]).is_none())
+        {
             return words::call(function, &constants).map(Bounded::constant);
         }
         let arguments: Vec<&Bounded> = arguments.iter().collect();

@@ -105,7 +105,8 @@ pub enum Operation {
     FibonacciModulo,
     /// `n! % m`, likewise. Also defers where n exceeds [`FACTORIAL_ARGUMENT_MAX`].
     FactorialModulo,
-    /// Defers at least where [`crate::words::call`] returns `None`. Its operands and its target fit 128 bits.
+    /// Defers at least where [`crate::words::call`] returns `None`, but the CPU may go further for `prime_pi` and `prime`.
+    /// Its operands and its target fit 128 bits.
     Call(Function),
 }
 

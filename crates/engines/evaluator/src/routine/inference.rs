@@ -8,7 +8,6 @@ use rug::{
 };
 
 use super::bounds::{IntegerBounds, RegisterWidth};
-use crate::words::SIEVE_END;
 
 /// No integer below 2^128 has a larger sum of decimal digits.
 const DIGIT_SUM_MAX: u32 = 9 * 39;
@@ -115,7 +114,10 @@ pub(super) fn call(function: Function, arguments: &[&IntegerBounds]) -> Option<I
         (Function::PreviousPrime, [n])
         | (Function::DigitSumBase, [n, _])
         | (Function::MultiplicativeOrder, [_, n]) => natural(n.magnitude()),
-        (Function::Prime, _) => IntegerBounds::new(2, SIEVE_END),
+        // From 6 on, the n-th prime is below n (ln n + ln ln n). None that the language allows has 46 bits.
+        (Function::Prime, [n]) => {
+            IntegerBounds::new(2, (n.magnitude() * n.bits() + 2_u32).min(Integer::from(1_u64 << 45)))
+        }
         (Function::Denominator, _) => IntegerBounds::new(0, 1),
         (Function::Iroot, [n, degree]) => {
             let degree = degree.min.to_u32().unwrap_or(1).max(1);

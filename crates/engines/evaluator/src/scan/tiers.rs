@@ -35,7 +35,11 @@ impl RoutineTiers {
     pub(super) fn of(source: RoutineSource<'_>, subject: Option<Arc<Subject>>) -> Self {
         let routines = source.routines();
         let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
-        let lanes = routines.iter().chain(&filters).map(LaneCode::new).collect();
+        let lanes = routines
+            .iter()
+            .chain(&filters)
+            .map(|routine| LaneCode::new(routine).for_scan(source.scan))
+            .collect();
         Self { routines, lanes, first: AtomicUsize::new(0), subject }
     }
 

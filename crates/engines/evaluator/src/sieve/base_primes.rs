@@ -1,11 +1,14 @@
-//! Keeps the primes with which the windows of a task are sieved.
+//! Keeps the primes with which windows are sieved.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::{
+    ops::Range,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use super::{primes::PrimeWindow, terms::Terms};
 
-/// The list grows by at most this many numbers at a time.
-const GROWTH_MAX: u64 = 1 << 21;
+/// At most this many numbers are sieved at a time.
+const GROWTH_MAX: u64 = 1 << 23;
 
 /// The odd primes, as far as any window has needed them. Threads share them.
 #[derive(Debug, Default)]
@@ -19,7 +22,7 @@ struct PrimeList {
 }
 
 impl BasePrimes {
-    /// No window is sieved with a larger prime. The list then takes 16 MB.
+    /// Larger primes are found anew for each use. The list then takes 16 MB.
     pub(crate) const MAX: u64 = 1 << 26;
 
     /// Calls `sieve` with the odd primes up to `limit`, which is at most [`BasePrimes::MAX`].
@@ -33,20 +36,55 @@ impl BasePrimes {
         drop(list);
         sieve(&primes[..primes.partition_point(|prime| u64::from(*prime) <= limit)])
     }
+
+    /// Cuts the numbers from the even `start` up to `limit` into stretches for [`BasePrimes::within`]. Smaller primes have
+    /// more multiples, and get shorter stretches.
+    pub(super) fn stretches(mut start: u64, limit: u64) -> impl Iterator<Item = Range<u64>> {
+        let end = (limit + 1) & !1;
+        std::iter::from_fn(move || {
+            let numbers = start..end.min(start + (start / 16 * 2).clamp(1 << 16, GROWTH_MAX));
+            start = numbers.end;
+            (!numbers.is_empty()).then_some(numbers)
+        })
+    }
+
+    /// Calls `sieve` with the odd primes of a stretch below 2^32.
+    pub(super) fn within(&self, numbers: Range<u64>, sieve: impl FnOnce(&[u32])) {
+        if numbers.end <= Self::MAX {
+            return self.with(numbers.end, |primes| {
+                sieve(&primes[primes.partition_point(|prime| u64::from(*prime) < numbers.start)..]);
+            });
+        }
+        let mut found = Vec::new();
+        append(&self.with(numbers.end.isqrt(), |primes| odd_window(numbers, primes)), &mut found);
+        sieve(&found);
+    }
 }
 
 impl PrimeList {
-    #[expect(clippy::cast_possible_truncation, reason = "the primes have at most 27 bits")]
     fn extend(&mut self, end: u64) {
         let primes = Arc::make_mut(&mut self.primes);
         self.end = self.end.max(2);
         while self.end < end {
             let next_end = end.min(self.end * self.end).min(self.end + GROWTH_MAX);
-            let terms = Terms { first: self.end + 1, step: 2, length: ((next_end - self.end) / 2) as usize };
             let needed = primes.partition_point(|prime| u64::from(*prime).pow(2) < next_end);
-            let window = PrimeWindow::new(terms, &primes[..needed], true);
-            primes.extend(window.ascending(0..terms.length).map(|index| terms.at(index) as u32));
+            append(&odd_window(self.end..next_end, &primes[..needed]), primes);
             self.end = next_end;
         }
+    }
+}
+
+/// Both ends of `numbers` are even.
+fn odd_window(numbers: Range<u64>, primes: &[u32]) -> PrimeWindow {
+    let length = usize::try_from((numbers.end - numbers.start) / 2).expect("a stretch is short");
+    PrimeWindow::new(Terms { first: numbers.start + 1, step: 2, length }, primes, true)
+}
+
+fn append(window: &PrimeWindow, primes: &mut Vec<u32>) {
+    let first = u32::try_from(window.terms.first).expect("a sieving prime has 32 bits");
+    let known = primes.len();
+    window.list(0..window.terms.length, primes);
+    for index in &mut primes[known..] {
+        *index = first + 2 * *index;
     }
 }

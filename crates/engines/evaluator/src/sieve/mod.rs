@@ -1,18 +1,27 @@
 //! Sieves a *window* of an arithmetic progression: for its primes (`primes`), for the number of prime factors of each term
 //! (`counts`), or for a multiplicative function (`products`).
 //!
-//! No table here outlives its task, so a faulty core spoils no later one.
+//! Far out, many windows of primes share a `layer`, which their largest sieving primes have passed. `store` keeps all that
+//! outlives a chunk.
 
 mod base_primes;
 mod counts;
+mod factors;
+mod layer;
 mod primes;
 mod products;
+mod store;
 mod terms;
+mod wheel;
 
 pub(crate) use self::{
     base_primes::BasePrimes,
-    counts::{FactorCount, count_factors},
+    counts::FactorCount,
+    factors::{FactorValues, FactorWindow},
+    layer::FarLayer,
     primes::PrimeWindow,
-    products::{Multiplicative, multiply_factors},
+    products::Multiplicative,
+    store::{CallRecord, SieveStore},
     terms::Terms,
+    wheel::Wheel,
 };

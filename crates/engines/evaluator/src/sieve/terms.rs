@@ -26,6 +26,11 @@ impl Terms {
         self.at(self.length - 1)
     }
 
+    /// Returns whether `other` is a stretch of these terms.
+    pub(crate) fn contains(self, other: Self) -> bool {
+        self.step == other.step && other.last() <= self.last() && self.index_of(other.first).is_some()
+    }
+
     pub(super) fn index_of(self, value: u64) -> Option<usize> {
         let distance = value.checked_sub(self.first).filter(|_| value <= self.last())?;
         distance.is_multiple_of(self.step).then_some((distance / self.step) as usize)
@@ -36,12 +41,14 @@ impl Terms {
     pub(super) fn multiples(self, prime: u32) -> Option<Multiples> {
         let prime = u64::from(prime);
         let lack = lack(self.first, prime);
+        let halved = |residue: u64| (residue + (residue & 1) * prime) >> 1;
         let first = match self.step {
             1 => lack,
-            2 => (lack + (lack & 1) * prime) >> 1,
-            step => match step % prime {
+            2 => halved(lack),
+            4 => halved(halved(lack)),
+            step => match if step < prime { step } else { remainder(step, prime) } {
                 0 => return (lack == 0).then_some(Multiples { first: 0, stride: 1 }),
-                step => lack * inverse(step as u32, prime as u32) % prime,
+                step => remainder(lack * inverse(step as u32, prime as u32), prime),
             },
         };
         Some(Multiples { first: first as usize, stride: prime as usize })
@@ -51,7 +58,24 @@ impl Terms {
 /// Returns the distance from a positive `value` up to the next multiple of `divisor`.
 #[inline]
 pub(super) fn lack(value: u64, divisor: u64) -> u64 {
-    divisor - 1 - (value - 1) % divisor
+    divisor - 1 - remainder(value - 1, divisor)
+}
+
+/// Returns `value % divisor`. Many processors divide doubles several times faster than words.
+///
+/// The quotient is below 2^50, so two roundings and the dropped bit move it by less than 1/2. Its floor is then off by at
+/// most 1.
+#[inline]
+#[expect(clippy::cast_precision_loss, reason = "the error is corrected")]
+fn remainder(value: u64, divisor: u64) -> u64 {
+    if value >> 50 >= divisor || !(8..1 << 52).contains(&divisor) {
+        return value % divisor;
+    }
+    let divisor = divisor.cast_signed();
+    let quotient = 2.0 * (value >> 1).cast_signed() as f64 / divisor as f64;
+    let rest = value.cast_signed().wrapping_sub((quotient as i64).wrapping_mul(divisor));
+    let rest = (rest + (rest >> 63 & divisor)).cast_unsigned();
+    rest.min(rest.wrapping_sub(divisor.cast_unsigned()))
 }
 
 /// Inverts a unit by Euclid's algorithm. The cofactors alternate in sign, so only their magnitudes are kept.

@@ -41,8 +41,8 @@ pub use self::{
 pub(crate) use self::{
     factor::for_each_prime_power,
     modular::range_product_modulo,
-    prime::{next_prime_u64, previous_prime_u64, primes},
-    sieve::sievings,
+    prime::{previous_prime_u64, primes},
+    sieve::SIEVE_PRIMES,
     wide_modulus::WideModulus,
 };
 

@@ -12,7 +12,7 @@ pub(super) const SIEVE_BITS: u32 = 24;
 /// The sieve has the numbers below this.
 pub const SIEVE_END: u64 = 1 << SIEVE_BITS;
 /// The number of primes below [`SIEVE_END`].
-const SIEVE_PRIMES: u32 = 1_077_871;
+pub(crate) const SIEVE_PRIMES: u32 = 1_077_871;
 /// Every composite number of the sieve has a prime factor below this.
 pub(super) const TRIAL_END: u64 = SIEVE_END.isqrt();
 const SEGMENT_NUMBERS: usize = 1 << 18;
@@ -72,12 +72,6 @@ pub(super) static TRIAL_DIVISORS: [TrialDivisor; 563] = {
 static SIEVED: [OnceLock<Box<[AtomicU64; SEGMENT_WORDS]>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
 static COUNTED: [OnceLock<Vec<AtomicU32>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
 static LISTED: [OnceLock<Vec<AtomicU32>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
-static SIEVINGS: AtomicU32 = AtomicU32::new(0);
-
-/// Returns how often [`sieve_again`] has run. Other memories of primes are stale once this changes.
-pub(crate) fn sievings() -> u32 {
-    SIEVINGS.load(Relaxed)
-}
 
 /// Computes the segments in use again, in case that a faulty core has computed them.
 pub fn sieve_again() {
@@ -92,7 +86,6 @@ pub fn sieve_again() {
             primes.iter().zip(list_segment(index)).for_each(|(kept, prime)| kept.store(prime, Relaxed));
         }
     }
-    SIEVINGS.fetch_add(1, Relaxed);
 }
 
 /// Returns a bit for each odd number of a segment, which is set if the number is prime.

@@ -17,7 +17,7 @@ use crate::{
     operators::{self, exact_root},
     primes,
     value::Value,
-    work::{Limits, Result, Stop, Work, require},
+    work::{Limits, PrimeClaims, Result, Stop, Work, require},
 };
 
 /// Evaluates expressions that share their variables and their budget of work. A [`Stop`] leaves the variables in no
@@ -55,12 +55,18 @@ pub enum Traced {
 impl<'c> Evaluation<'c> {
     pub fn new(limits: Limits<'c>) -> Self {
         Self {
-            work: Work { limits, spent_units: 0, has_enclosed: false },
+            work: Work { claims: None, limits, spent_units: 0, has_enclosed: false },
             variables: Vec::new(),
             loops: 0,
             trace: Trace::default(),
             estimate: None,
         }
+    }
+
+    #[must_use]
+    pub fn with_claims(mut self, claims: &'c dyn PrimeClaims) -> Self {
+        self.work.claims = Some(claims);
+        self
     }
 
     /// Replaces the variables, and begins a new trace. The budget stays as it is.

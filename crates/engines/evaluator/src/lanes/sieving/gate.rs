@@ -1,12 +1,13 @@
 //! Finds the points of a run that may pass the gate. Only those enter the lanes.
 
-use std::ops::Range;
+use std::{ops::Range, sync::Arc};
 
-use super::windows::{ArgumentSpan, Demand, PRIME_ARGUMENTS, prime_window};
-use crate::{
-    routine::Progression,
-    sieve::{BasePrimes, PrimeWindow},
+use super::{
+    outlook::CallPlace,
+    span::{ArgumentSpan, PRIME_ARGUMENTS},
+    windows::{Demand, PrimeRequest, WindowSource},
 };
+use crate::sieve::PrimeWindow;
 
 /// The candidates among this many terms are listed at a time.
 const LISTED_TERMS: usize = 1 << 13;
@@ -16,7 +17,7 @@ pub(in crate::lanes) enum GateStretch {
     /// They all enter the lanes.
     Unsieved,
     Rejected,
-    Sieved(PrimeWindow, GateCandidates),
+    Sieved(Arc<PrimeWindow>, GateCandidates),
 }
 
 /// Maps the terms of a window back to the points of a run.
@@ -29,12 +30,10 @@ pub(in crate::lanes) struct GateCandidates {
     factor: u32,
 }
 
-/// Returns the treatment of the first points at `offsets`, and their number.
-pub(super) fn next_stretch(
-    base: &BasePrimes,
-    argument: Progression,
-    offsets: Range<u32>,
-) -> (GateStretch, u32) {
+/// Returns the treatment of the first points from `place` on, and their number.
+pub(super) fn next_stretch(source: WindowSource<'_>, place: CallPlace<'_>) -> (GateStretch, u32) {
+    let argument = place.argument;
+    let offsets = place.offset..place.run.length;
     let left = offsets.end - offsets.start;
     let Some(first) = argument.at(offsets.start).filter(|_| argument.step != 0) else {
         return (GateStretch::Unsieved, left);
@@ -62,11 +61,14 @@ pub(super) fn next_stretch(
     if span.step.is_multiple_of(2) && span.first.is_multiple_of(2) {
         return (GateStretch::Rejected, points);
     }
-    let Some(window) = prime_window(base, span, span.odd_step(), Demand { asked: 1, points: 1 }, 1) else {
+    let demand = Demand { asked: 1, points: 1 };
+    let request = PrimeRequest { span, step: span.odd_step(), demand, unsieved_points: points.into() };
+    let Some(window) = source.primes(place, request) else {
         return (GateStretch::Unsieved, points);
     };
+    let span = span.within(window.terms);
     let candidates = GateCandidates::new(&window, span, offsets.start, is_descending);
-    (GateStretch::Sieved(window, candidates), points)
+    (GateStretch::Sieved(window, candidates), points_to(span.last.into()))
 }
 
 impl GateCandidates {

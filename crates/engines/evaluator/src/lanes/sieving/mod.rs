@@ -1,35 +1,44 @@
 //! Answers the [sieved calls](crate::routine::SievedCall) of a block from windows of a [sieve](crate::sieve).
 //!
-//! A window is made when a call is reached and enough lanes ask for it. It goes on along the run, so it also serves the
-//! next blocks. All tests of primality read each other's windows. The lanes that no window answers run one by one.
+//! A window is made when a call is reached and enough lanes ask for it. It goes on along the row, so it also serves the
+//! next blocks, and far out the next tasks.
+//!
+//! All tests of primality read each other's windows. The lanes that no window answers run one by one.
 #![expect(
     clippy::cast_possible_truncation,
     reason = "an index lies within a window, and an offset within a run"
 )]
 
 mod gate;
+mod outlook;
+mod span;
 mod windows;
 
-use std::{cell::Cell, ops::Range};
+use std::{cell::Cell, ops::Range, sync::Arc};
 
 use expression::Function;
 
-pub(super) use self::gate::{GateCandidates, GateStretch};
-use self::windows::{ArgumentSpan, Demand, FactorValues, FactorWindow, PRIME_ARGUMENTS, prime_window};
+pub(super) use self::{
+    gate::{GateCandidates, GateStretch},
+    windows::WindowSource,
+};
+use self::{
+    outlook::CallPlace,
+    span::{ArgumentSpan, PRIME_ARGUMENTS},
+    windows::{Demand, PrimeRequest},
+};
 use super::{
     code::{BlockCode, Mask, SievedStep},
     scalar::ScalarLanes,
 };
 use crate::{
     routine::{Operation, PointRun, Progression, SievedCall},
-    sieve::{BasePrimes, FactorCount, Multiplicative, PrimeWindow, Terms},
+    sieve::{FactorCount, FactorValues, FactorWindow, Multiplicative, PrimeWindow, Terms},
     words,
 };
 
 /// No window pays for a shorter run.
 pub(super) const SIEVED_POINTS_MIN: u32 = 128;
-/// `next_prime` of such an argument is a signed word.
-const NEIGHBOURED_MAX: u64 = (1 << 63) - (1 << 12);
 /// The search for a neighbour takes about as long as this many tests of consecutive numbers.
 const NEIGHBOUR_TESTS: u64 = 16;
 
@@ -48,13 +57,13 @@ pub(super) struct RunLanes<'a> {
 
 /// The windows for some runs, and where the points of those stand in the current block.
 pub(super) struct BlockSieves<'a> {
-    base: &'a BasePrimes,
+    source: WindowSource<'a>,
     calls: &'a [SievedCall],
     /// The index of the gate's call.
     gate: Option<usize>,
     /// The window that each call has made last. The first belongs to the gate, and the others follow.
-    prime_windows: Vec<Option<PrimeWindow>>,
-    factor_windows: Vec<Option<FactorWindow>>,
+    prime_windows: Vec<Option<Arc<PrimeWindow>>>,
+    factor_windows: Vec<Option<Arc<FactorWindow>>>,
     /// Lanes of short runs are not listed.
     pub(super) parts: Vec<RunLanes<'a>>,
     /// Behind a gate, the index of each lane's point. Otherwise empty.
@@ -113,10 +122,10 @@ impl IndexMap {
 }
 
 impl<'a> BlockSieves<'a> {
-    pub(super) fn new(base: &'a BasePrimes, code: &'a BlockCode) -> Self {
+    pub(super) fn new(source: WindowSource<'a>, code: &'a BlockCode) -> Self {
         let calls = &code.sieved_calls;
         Self {
-            base,
+            source,
             calls,
             gate: code.gate.as_ref().map(|gate| gate.call),
             prime_windows: (0..=calls.len()).map(|_| None).collect(),
@@ -139,12 +148,17 @@ impl<'a> BlockSieves<'a> {
         }
     }
 
-    /// Returns what the gate does with the first points at `offsets`, and their number.
-    pub(super) fn next_stretch(&self, argument: Progression, offsets: Range<u32>) -> (GateStretch, u32) {
-        gate::next_stretch(self.base, argument, offsets)
+    /// Returns what the gate does with the first points from `offset` on, and their number.
+    pub(super) fn next_stretch(
+        &self,
+        argument: Progression,
+        run: &PointRun,
+        offset: u32,
+    ) -> (GateStretch, u32) {
+        gate::next_stretch(self.source, CallPlace { call: self.gate.unwrap_or(0), argument, run, offset })
     }
 
-    pub(super) fn set_gate_window(&mut self, window: PrimeWindow) {
+    pub(super) fn set_gate_window(&mut self, window: Arc<PrimeWindow>) {
         self.prime_windows[0] = Some(window);
     }
 
@@ -176,12 +190,18 @@ impl<'a> BlockSieves<'a> {
             };
             let is_answered = match question {
                 SieveQuestion::IsPrime => self.test_primes(&call),
-                SieveQuestion::Neighbour { is_next } => self.find_neighbours(&call, is_next),
+                SieveQuestion::Neighbour { is_next } => {
+                    self.find_neighbours(&call, is_next, step.scalar.target.len())
+                }
                 SieveQuestion::Factors(function) => self.read_factors(&call, function),
             };
             if let (Some(()), Some(high)) = (is_answered, step.scalar.target.get(1)) {
                 let highs = &memory.words(*high, lanes)[part.lanes.clone()];
-                highs.iter().zip(results).for_each(|(high, low)| high.set(low.get() >> 63));
+                let is_signed = matches!(question, SieveQuestion::Factors(_));
+                highs
+                    .iter()
+                    .zip(results)
+                    .for_each(|(high, low)| high.set(-i64::from(is_signed && low.get() < 0)));
             }
         }
         self.parts = parts;
@@ -200,9 +220,8 @@ impl<'a> BlockSieves<'a> {
         let map = |window: &PrimeWindow| call.index_map(window.terms, window.terms.step >> shift(window));
         if !self.prime_windows.iter().flatten().any(|window| map(window).is_some()) {
             let span = call.rest(&PRIME_ARGUMENTS)?;
-            let step = span.odd_step();
             self.prime_windows[call.index + 1] =
-                Some(prime_window(self.base, span.for_primes(step), step, call.demand, 1)?);
+                Some(call.prime_window(self.source, span, span.odd_step(), 1)?);
         }
         let (window, map) =
             self.prime_windows.iter().flatten().find_map(|window| Some((window, map(window)?)))?;
@@ -221,15 +240,16 @@ impl<'a> BlockSieves<'a> {
         Some(())
     }
 
-    fn find_neighbours(&mut self, call: &PartCall<'_>, is_next: bool) -> Option<()> {
+    fn find_neighbours(&mut self, call: &PartCall<'_>, is_next: bool, limbs: usize) -> Option<()> {
+        let result_max = if limbs > 1 { u64::MAX } else { i64::MAX.cast_unsigned() };
         let map = |window: &PrimeWindow| {
-            let is_suitable = window.terms.step == 2 && window.terms.last() <= NEIGHBOURED_MAX;
+            let is_suitable = window.terms.step == 2 && window.terms.last() <= result_max;
             call.index_map(window.terms, 1).filter(|_| is_suitable)
         };
         if !self.prime_windows.iter().flatten().any(|window| map(window).is_some()) {
-            let span = call.rest(&(3..=NEIGHBOURED_MAX / 2))?.for_primes(2);
+            let span = call.rest(&(3..=result_max - 4 * span::MARGIN_TERMS))?;
             self.prime_windows[call.index + 1] =
-                Some(prime_window(self.base, span, 2, call.demand, NEIGHBOUR_TESTS)?);
+                Some(call.prime_window(self.source, span, 2, NEIGHBOUR_TESTS)?);
         }
         let (window, map) =
             self.prime_windows.iter().flatten().find_map(|window| Some((window, map(window)?)))?;
@@ -255,10 +275,8 @@ impl<'a> BlockSieves<'a> {
     fn read_factors(&mut self, call: &PartCall<'_>, function: Multiplicative) -> Option<()> {
         let map = |window: &FactorWindow| call.index_map(window.terms, window.terms.step);
         let slot = &mut self.factor_windows[call.index];
-        if slot.as_ref().and_then(map).is_none() {
-            let span =
-                FactorWindow::span(function, call.argument, call.part.offsets.start..call.part.run.length)?;
-            *slot = Some(FactorWindow::new(self.base, function, span, call.demand)?);
+        if slot.as_deref().and_then(map).is_none() {
+            *slot = Some(self.source.factors(call.place(), function, call.demand)?);
         }
         let window = slot.as_ref()?;
         let map = map(window)?;
@@ -272,6 +290,29 @@ impl<'a> BlockSieves<'a> {
 }
 
 impl PartCall<'_> {
+    fn place(&self) -> CallPlace<'_> {
+        CallPlace {
+            call: self.index,
+            argument: self.argument,
+            run: self.part.run,
+            offset: self.part.offsets.start,
+        }
+    }
+
+    /// A direct evaluation takes `tests` tests of primality.
+    fn prime_window(
+        &self,
+        source: WindowSource<'_>,
+        rest: ArgumentSpan,
+        step: u64,
+        tests: u64,
+    ) -> Option<Arc<PrimeWindow>> {
+        let demand = Demand { asked: self.demand.asked * tests, ..self.demand };
+        let request =
+            PrimeRequest { span: rest.for_primes(step), step, demand, unsieved_points: demand.points };
+        source.primes(self.place(), request)
+    }
+
     /// Returns the arguments from the part's first point on, if at least its own lie within `domain`.
     fn rest(&self, domain: &std::ops::RangeInclusive<u64>) -> Option<ArgumentSpan> {
         let span = ArgumentSpan::of(self.argument, self.part.offsets.start..self.part.run.length, domain)?;

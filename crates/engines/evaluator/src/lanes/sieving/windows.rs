@@ -1,84 +1,34 @@
-//! Decides whether a sieve pays for the next points of a run, and makes its window. The estimates are in nanoseconds,
-//! and affect only the speed.
+//! Decides whether a sieve pays for the next points of a row, and finds or makes its window. The estimates are in
+//! nanoseconds, and affect only the speed.
 
-use std::ops::{Range, RangeInclusive};
+use std::{ops::RangeInclusive, sync::Arc};
 
+use arithmetic::control::Control;
 use expression::Function;
 
+use super::{
+    outlook::{CallPlace, Outlook},
+    span::{ArgumentSpan, MARGIN_TERMS, PRIME_TERMS_MAX},
+};
 use crate::{
-    routine::Progression,
-    sieve::{BasePrimes, Multiplicative, PrimeWindow, Terms, count_factors, multiply_factors},
+    sieve::{BasePrimes, FactorWindow, FarLayer, Multiplicative, PrimeWindow, SieveStore, Terms, Wheel},
     words::{self, SIEVE_END},
 };
 
-/// The arguments that a window of primes can hold.
-pub(super) const PRIME_ARGUMENTS: RangeInclusive<u64> = 3..=u64::MAX;
-/// The arguments whose factors the base primes can find.
-const FACTORED_ARGUMENTS: RangeInclusive<u64> = 1..=BasePrimes::MAX * BasePrimes::MAX;
-/// A window of primes has at most this many terms, without its margins. It fits the second-level cache.
-const PRIME_TERMS_MAX: u64 = 1 << 22;
-/// A window of primes has so many more terms at each end. They serve `is_prime(p + 2)` and `next_prime(p)`.
-const MARGIN_TERMS: u64 = 1 << 10;
 /// A window of factors has 32 terms for each base prime, within these limits.
 const FACTORED_TERMS: RangeInclusive<u64> = 1 << 15..=1 << 18;
+/// Where it has more base primes than that, it has a term for each, up to this limit.
+const FAR_FACTORED_TERMS_MAX: u64 = 1 << 20;
 const WINDOW_NS: u64 = 2000;
+/// The mean time of a test of primality beyond the table, at consecutive numbers.
+const TEST_NS: u64 = 32;
+/// Windows share a layer if the first multiples of their primes would take each of them longer than this.
+const UNLAYERED_NS_MAX: u64 = 3_000_000;
+const LAYER_TERMS_MIN: u64 = 16 * PRIME_TERMS_MAX;
+/// Each layer reaches so far into the next, so that every window lies within one.
+const OVERLAP_TERMS: u64 = PRIME_TERMS_MAX + 4 * MARGIN_TERMS;
 
-/// The arguments of a call at consecutive points, which are words.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct ArgumentSpan {
-    pub(super) first: u64,
-    pub(super) last: u64,
-    /// The positive distance between two of them.
-    pub(super) step: u64,
-}
-
-impl ArgumentSpan {
-    /// Takes the arguments at `offsets`, which is not empty, for as long as they stay within `domain`.
-    pub(super) fn of(
-        argument: Progression,
-        offsets: Range<u32>,
-        domain: &RangeInclusive<u64>,
-    ) -> Option<Self> {
-        let first = u64::try_from(argument.at(offsets.start)?).ok().filter(|first| domain.contains(first))?;
-        let step =
-            u64::try_from(argument.step.unsigned_abs()).ok().filter(|step| (1..1 << 62).contains(step))?;
-        let last = if argument.step > 0 { *domain.end() } else { *domain.start() };
-        Some(Self { first, last, step }.truncated((offsets.end - offsets.start).into()))
-    }
-
-    pub(super) fn points(self) -> u64 {
-        self.first.abs_diff(self.last) / self.step + 1
-    }
-
-    fn truncated(self, points: u64) -> Self {
-        let distance = (self.points().min(points.max(1)) - 1) * self.step;
-        Self {
-            last: if self.last > self.first { self.first + distance } else { self.first - distance },
-            ..self
-        }
-    }
-
-    pub(super) fn lowest(self) -> u64 {
-        self.first.min(self.last)
-    }
-
-    pub(super) fn highest(self) -> u64 {
-        self.first.max(self.last)
-    }
-
-    /// Returns the distance between two odd arguments.
-    pub(super) fn odd_step(self) -> u64 {
-        self.step << (self.step & 1)
-    }
-
-    /// Keeps the arguments that one window of primes with this step can hold.
-    pub(super) fn for_primes(self, window_step: u64) -> Self {
-        let points = u128::from(PRIME_TERMS_MAX) * u128::from(window_step) / u128::from(self.step);
-        self.truncated(u64::try_from(points).unwrap_or(u64::MAX))
-    }
-}
-
-/// A call is evaluated at `asked` of every `points` points.
+/// A call is evaluated `asked` times at every `points` points. A window must hold at least so many points.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Demand {
     pub(super) asked: u64,
@@ -86,8 +36,13 @@ pub(super) struct Demand {
 }
 
 impl Demand {
-    fn within(self, span: ArgumentSpan) -> u64 {
-        span.points() * self.asked / self.points
+    fn among(self, points: u64) -> u64 {
+        points.saturating_mul(self.asked) / self.points
+    }
+
+    /// Returns the number of points at which the call is evaluated so often.
+    fn points_for(self, evaluations: u64) -> u64 {
+        evaluations.saturating_mul(self.points) / self.asked
     }
 }
 
@@ -98,97 +53,183 @@ fn prime_count(limit: u64) -> u64 {
 
 /// Returns the time in which a window finds the first multiple of a prime.
 fn prime_ns(step: u64) -> u64 {
-    if step <= 2 { 6 } else { 24 }
+    if matches!(step, 1 | 2 | 4) { 6 } else { 24 }
 }
 
-/// Returns a window of the odd numbers from the lowest to the highest argument, at distances of `step`. That is 2, or
-/// the odd step of `span`. A direct evaluation takes `tests` tests of primality.
-pub(super) fn prime_window(
-    base: &BasePrimes,
-    span: ArgumentSpan,
-    step: u64,
-    demand: Demand,
-    tests: u64,
-) -> Option<PrimeWindow> {
-    let lowest = span.lowest();
-    let first =
-        if lowest % 2 == 1 { lowest } else { lowest.checked_add(step / 2).filter(|odd| odd % 2 == 1)? };
-    if span.step.is_multiple_of(2) && step > 2 && lowest.is_multiple_of(2) {
-        return None;
-    }
-    let inner_steps = span.highest().checked_sub(first)? / step;
-    let margin = MARGIN_TERMS.min(inner_steps / 4 + 1);
-    let below = margin.min((first - PRIME_ARGUMENTS.start()) / step);
-    let above = (inner_steps + margin).min((u64::MAX - first) / step);
-    let length = below + above + 1;
-    let terms = Terms { first: first - below * step, step, length: usize::try_from(length).ok()? };
-
+/// Returns the time to find all sieving primes of `terms`, and their first multiples.
+fn start_ns(terms: Terms) -> u64 {
     let root = terms.last().isqrt();
-    let direct_ns = demand.within(span) * tests * if terms.last() < SIEVE_END { 3 } else { 32 };
-    let spare_ns = direct_ns.checked_sub(WINDOW_NS + length)?;
-    let is_complete = root <= BasePrimes::MAX && prime_count(root) * prime_ns(step) <= spare_ns;
-    // The primes among the survivors still take most of the direct time, so a partial sieve gets a small share of it.
-    let limit =
-        if is_complete { root } else { (spare_ns / prime_ns(step) / 4).min(root).min(BasePrimes::MAX) };
-    (is_complete || limit >= 1 << 10)
-        .then(|| base.with(limit, |primes| PrimeWindow::new(terms, primes, is_complete)))
+    prime_count(root) * prime_ns(terms.step) + root.saturating_sub(BasePrimes::MAX) / 3
 }
 
-/// The values of a function that factors, for each term.
-#[derive(Debug)]
-pub(super) struct FactorWindow {
-    pub(super) terms: Terms,
-    pub(super) values: FactorValues,
+/// Provides the windows of one routine. A cancelled task may get none.
+#[derive(Clone, Copy)]
+pub(in crate::lanes) struct WindowSource<'a> {
+    pub(in crate::lanes) store: &'a SieveStore,
+    /// See [`Outlook::of`].
+    pub(in crate::lanes) row: Option<&'a RangeInclusive<i128>>,
+    /// The number of sieved calls.
+    pub(in crate::lanes) calls: usize,
+    pub(in crate::lanes) control: &'a Control,
 }
 
-#[derive(Debug)]
-pub(super) enum FactorValues {
-    Counts(Vec<i8>),
-    Words(Vec<i64>),
+/// A call's wish for a window of primes.
+#[derive(Clone, Copy)]
+pub(super) struct PrimeRequest {
+    /// The rest of the run, as far as one window can hold it.
+    pub(super) span: ArgumentSpan,
+    /// See [`ArgumentSpan::odd_terms`].
+    pub(super) step: u64,
+    /// It counts tests of primality.
+    pub(super) demand: Demand,
+    /// The points that the call passes before it asks again, if it gets no window.
+    pub(super) unsieved_points: u64,
 }
 
-impl FactorWindow {
-    /// Returns the arguments at `offsets` as far as a window can hold them and their values.
-    pub(super) fn span(
-        function: Multiplicative,
-        argument: Progression,
-        offsets: Range<u32>,
-    ) -> Option<ArgumentSpan> {
-        let mut domain = FACTORED_ARGUMENTS;
-        if let Multiplicative::Sigma(power @ 2..) = function {
-            // The sum is below twice the power of the argument.
-            domain = 1..=1 << (61 / power);
-        }
-        ArgumentSpan::of(argument, offsets, &domain)
+impl WindowSource<'_> {
+    /// Returns the part of `bytes` for one call on one thread.
+    fn share(self, bytes: usize) -> u64 {
+        (bytes / rayon::current_num_threads() / self.calls.max(2)) as u64
     }
 
-    /// Sieves at least the first `demand.points` arguments of `span`.
-    pub(super) fn new(
-        base: &BasePrimes,
-        function: Multiplicative,
-        span: ArgumentSpan,
-        demand: Demand,
-    ) -> Option<Self> {
-        let usual = (32 * prime_count(span.first.isqrt())).max(*FACTORED_TERMS.start());
-        let span = span.truncated(usual.max(demand.points).min(*FACTORED_TERMS.end()));
-        let terms =
-            Terms { first: span.lowest(), step: span.step, length: usize::try_from(span.points()).ok()? };
-        let count = match function {
-            Multiplicative::Count(count) if span.step == 1 => Some(count),
-            _ => None,
+    /// Returns a window that holds the first arguments of the request.
+    pub(super) fn primes(self, place: CallPlace<'_>, request: PrimeRequest) -> Option<Arc<PrimeWindow>> {
+        let PrimeRequest { span, step, demand, .. } = request;
+        let Some(outlook) = Outlook::of(place, self.row, self.store) else {
+            return self.plain_primes(span.odd_terms(step)?, demand.among(span.points())).map(Arc::new);
         };
-        let root = span.highest().isqrt();
-        let term_ns = if count.is_some() { 2 } else { 8 };
-        let sieve_ns = WINDOW_NS + span.points() * term_ns + prime_count(root) * prime_ns(span.step);
-        let direct_ns =
-            demand.within(span) * words::call_units(Function::Totient, span.highest().ilog2()) / 2;
-        if span.points() < demand.points || direct_ns < sieve_ns {
+        let needed = span.truncated(demand.points.max(4 * MARGIN_TERMS)).odd_terms(step)?;
+        let kept = self.store.prime_windows.find(|window| window.terms.contains(needed));
+        let window = kept.or_else(|| self.new_primes(place, request, &outlook));
+        outlook.pass(
+            window.as_ref().map_or(request.unsieved_points, |window| span.within(window.terms).points()),
+        );
+        window
+    }
+
+    fn new_primes(
+        self,
+        place: CallPlace<'_>,
+        request: PrimeRequest,
+        outlook: &Outlook,
+    ) -> Option<Arc<PrimeWindow>> {
+        let PrimeRequest { span, step, demand, .. } = request;
+        // Another thread may have the points after a long run.
+        let is_long = u64::from(place.run.length) >= PRIME_TERMS_MAX;
+        let kept_points =
+            (8 * self.share(self.store.prime_windows.bytes_max)).saturating_mul(step) / span.step;
+        let points = if is_long { 0 } else { outlook.points.min(kept_points) };
+        let ahead = span.resized(points.max(span.points())).for_primes(step);
+        let terms = ahead.odd_terms(step)?;
+        let tests = demand.among(ahead.points());
+        let window = match self.layer(terms, request, outlook) {
+            Some(layer) => layer.window(terms, &self.store.base, self.control).ok()?,
+            None => self.plain_primes(terms, tests)?,
+        };
+        Some(if ahead.points() > span.points() {
+            self.store.prime_windows.add(window)
+        } else {
+            Arc::new(window)
+        })
+    }
+
+    /// Sieves without a layer, as far as that is quicker than so many tests.
+    fn plain_primes(self, terms: Terms, tests: u64) -> Option<PrimeWindow> {
+        let root = terms.last().isqrt();
+        let direct_ns = tests * if terms.last() < SIEVE_END { 3 } else { TEST_NS };
+        let spare_ns = direct_ns.checked_sub(WINDOW_NS + terms.length as u64)?;
+        let is_complete = root <= BasePrimes::MAX && start_ns(terms) <= spare_ns;
+        // The primes among the survivors still take most of the direct time, so a partial sieve gets a small share of it.
+        let limit = if is_complete {
+            root
+        } else {
+            (spare_ns / prime_ns(terms.step) / 4).min(root).min(BasePrimes::MAX)
+        };
+        (is_complete || limit >= 1 << 10)
+            .then(|| self.store.base.with(limit, |primes| PrimeWindow::new(terms, primes, is_complete)))
+    }
+
+    /// Returns the layer for a window, if there is one or if one pays.
+    fn layer(self, window: Terms, request: PrimeRequest, outlook: &Outlook) -> Option<Arc<FarLayer>> {
+        if start_ns(window) <= UNLAYERED_NS_MAX {
             return None;
         }
-        let values = base.with(root, |primes| match count {
-            Some(count) => FactorValues::Counts(count_factors(count, terms, primes)),
-            None => FactorValues::Words(multiply_factors(function, terms, primes)),
-        });
-        Some(Self { terms, values })
+        let make = || {
+            let terms = self.layer_terms(window, &outlook.arguments)?;
+            let is_needed = terms.length > 2 * window.length || terms.last().isqrt() > BasePrimes::MAX;
+            let points = request.demand.points_for((start_ns(terms) + terms.length as u64) / TEST_NS);
+            let pays = points <= request.span.resized(outlook.points).within(terms).points();
+            (is_needed && pays && outlook.borrow(points)).then(|| FarLayer::new(terms))?
+        };
+        self.store.layers.find_or_add(|layer| layer.terms.contains(window), make)
+    }
+
+    /// Cuts the row into equal layers, and returns that of `window`. So all threads and tasks choose the same.
+    fn layer_terms(self, window: Terms, row: &RangeInclusive<u64>) -> Option<Terms> {
+        let step = window.step;
+        let residue = window.first % step;
+        // These count the terms from `residue` on.
+        let own = window.first / step;
+        let first = (row.start() / step).saturating_sub(MARGIN_TERMS + 1).min(own);
+        let end = (row.end() / step + MARGIN_TERMS + 1).min((u64::MAX - residue) / step) + 1;
+
+        let fitting = self.share(self.store.layers.bytes_max) * Wheel::period(step) as u64;
+        let wanted = (2 * start_ns(window)).next_power_of_two().max(LAYER_TERMS_MIN);
+        let length_max = wanted.min(fitting.saturating_sub(2 * OVERLAP_TERMS)).max(OVERLAP_TERMS);
+        let all = end.checked_sub(first).filter(|_| own < end)?;
+        let length = all.div_ceil(all.div_ceil(length_max));
+        let start = own - (own - first) % length;
+        let length = usize::try_from((length + OVERLAP_TERMS).min(end - start)).ok()?;
+        Some(Terms { first: residue + start * step, step, length }).filter(|terms| terms.contains(window))
+    }
+
+    /// Returns a window with at least the first `demand.points` arguments.
+    pub(super) fn factors(
+        self,
+        place: CallPlace<'_>,
+        function: Multiplicative,
+        demand: Demand,
+    ) -> Option<Arc<FactorWindow>> {
+        let argument_max = match function {
+            // The sum is below 7 times such an argument.
+            Multiplicative::Sigma(1) => 1 << 60,
+            // The sum is below twice the power of the argument.
+            Multiplicative::Sigma(power @ 2..) => 1 << (61 / power),
+            _ => i64::MAX.cast_unsigned(),
+        };
+        let rest = ArgumentSpan::of(place.argument, place.offset..place.run.length, &(1..=argument_max))?;
+        let primes = prime_count(rest.first.isqrt());
+        let usual = (32 * primes).max(demand.points).clamp(*FACTORED_TERMS.start(), *FACTORED_TERMS.end());
+        let usual = usual.max(primes.min(FAR_FACTORED_TERMS_MAX));
+        let span = Some(rest.truncated(usual)).filter(|span| span.points() >= demand.points)?;
+        // Returns the number of direct points that take as long as a window, unless it has fewer.
+        let price = |span: ArgumentSpan| {
+            let term_ns = if matches!(function, Multiplicative::Count(_)) && span.step == 1 { 2 } else { 8 };
+            let sieve_ns = WINDOW_NS + span.points() * term_ns + start_ns(span.terms()?);
+            let call_ns = words::call_units(Function::Totient, span.highest().ilog2()) / 2;
+            Some(demand.points_for(sieve_ns / call_ns)).filter(|points| *points <= span.points())
+        };
+        let sieve = |span: ArgumentSpan| {
+            FactorWindow::new(function, span.terms()?, &self.store.base, self.control).ok()
+        };
+        let for_run = || price(span).and_then(|_| sieve(span)).map(Arc::new);
+
+        let is_short = u64::from(place.run.length) < usual.min(2 * primes);
+        let Some(outlook) = is_short.then(|| Outlook::of(place, self.row, self.store)).flatten() else {
+            return for_run();
+        };
+        let kept = &self.store.factor_windows;
+        let needed = span.truncated(demand.points).terms()?;
+        let window =
+            kept.find(|window| window.function == function && window.terms.contains(needed)).or_else(|| {
+                let ahead = span.resized(outlook.points.min(usual).min(self.share(kept.bytes_max) / 8));
+                if ahead.points() > span.points() && price(ahead).is_some_and(|points| outlook.borrow(points))
+                {
+                    return Some(kept.add(sieve(ahead)?));
+                }
+                for_run()
+            });
+        outlook.pass(if window.is_some() { span.points() } else { demand.points });
+        window
     }
 }
