@@ -282,24 +282,33 @@ impl RangeBench<'_> {
     }
 
     fn twin_primes(&self) -> BenchResult<()> {
-        const TITLE: &str = "twin primes from 10^12 on, against primesieve";
-        if !self.wants(TITLE) {
-            return Ok(());
-        }
-        let bound = self.scaled(4e9, 1);
+        // The first value, the power of ten that gives their number, and the largest ratio.
+        const STRETCHES: [(&str, i32, f64); 6] = [
+            ("10^12", 9, 3.0),
+            ("10^15", 9, 5.0),
+            ("10^18", 9, 5.0),
+            ("10^12", 8, 5.0),
+            ("10^15", 8, 5.0),
+            ("10^18", 8, 5.0),
+        ];
         let has_primesieve = run(Command::new("primesieve").arg("--version")).is_ok();
-        // It counts the pairs that lie wholly within its range.
-        let end = format!("10^12+{bound}+2");
-        let theirs = || {
-            printed(Command::new("primesieve").args(["10^12", &end, "--count=2", "--threads=1", "--quiet"]))
-        };
-        let times = self.in_turns(|| {
-            Ok(vec![
-                Some(self.on_cpu(self.ours, &TWIN_PRIMES.replace("BOUND", &bound))?),
-                has_primesieve.then(theirs).transpose()?,
-            ])
-        })?;
-        print_times(TITLE, &times, [0, 1], 5.0, "not measured: install primesieve");
+        for (first, exponent, ratio_max) in STRETCHES {
+            let title = format!("twin primes in 10^{exponent} values from {first}, against primesieve");
+            if !self.wants(&title) {
+                continue;
+            }
+            let bound = self.scaled(10_f64.powi(exponent), 1);
+            let statement = TWIN_PRIMES.replace("10^12", first).replace("BOUND", &bound);
+            // It counts the pairs that lie wholly within its range.
+            let end = format!("{first}+{bound}+2");
+            let theirs = || {
+                printed(Command::new("primesieve").args([first, &end, "--count=2", "--threads=1", "--quiet"]))
+            };
+            let times = self.in_turns(|| {
+                Ok(vec![Some(self.on_cpu(self.ours, &statement)?), has_primesieve.then(theirs).transpose()?])
+            })?;
+            print_times(&title, &times, [0, 1], ratio_max, "not measured: install primesieve");
+        }
         Ok(())
     }
 

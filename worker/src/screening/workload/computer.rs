@@ -14,7 +14,7 @@ use screening::machine::cores;
 use wire::{domain::Engine, formula::Formula, unit::Unit};
 
 use crate::{
-    machine::{gpus::Gpus, memory},
+    machine::{gpus::Gpus, memory, scan_memory::ScanMemory},
     programs::{LocalPrograms, Sandboxes},
 };
 
@@ -81,6 +81,8 @@ impl UnitComputer {
         if bytes > 0 && reserved.is_none() {
             return Err(Unanswered::Postponed);
         }
+        // Each core must compute everything itself, so each task gets an empty cache.
+        let _cache_memory = ScanMemory::new(NonZeroUsize::MIN).attach_for(task, control);
         let computed = engine::run_on_cpu(task, formula, control);
         if self.unit.core().is_some_and(|core| cores::current_core() != Some(core)) {
             return Err(Unanswered::Trouble("its thread was moved to another core".to_owned()));

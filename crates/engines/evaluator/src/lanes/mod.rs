@@ -53,6 +53,8 @@ pub struct LaneCode {
     row: Option<RangeInclusive<i128>>,
     /// Whether it answers `prime_pi` and `prime` beyond the table of small primes.
     has_far_ranks: bool,
+    /// Whether other threads may help with its sieves. Its caller must then hold no lock.
+    pub(crate) may_fork: bool,
 }
 
 impl LaneCode {
@@ -71,6 +73,7 @@ impl LaneCode {
             idle_buffers: Mutex::default(),
             row: None,
             has_far_ranks: false,
+            may_fork: false,
         }
     }
 
@@ -127,6 +130,7 @@ impl LaneCode {
             store: &cache.sieves,
             row: self.row.as_ref(),
             calls: code.sieved_calls.len(),
+            may_fork: self.may_fork,
             control,
         };
         let ranks = ranks::BlockRanks::new(self.has_far_ranks.then_some(&cache.ranks), control);

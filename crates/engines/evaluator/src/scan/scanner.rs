@@ -235,6 +235,7 @@ impl<'s> BlockScanner<'s> {
         let sides = self.sides_with(row, &tuning.sides);
         if sides != tuning.sides {
             tuning.tiers = if tuning.uses_routines { self.tiers(&sides) } else { RoutineTiers::default() };
+            tuning.tiers.allow_forks();
             tuning.accelerated = tuning.accelerated.min(tuning.tiers.routines.len().saturating_sub(1));
             tuning.sides = sides;
         }

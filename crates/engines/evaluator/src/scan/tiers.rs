@@ -43,6 +43,13 @@ impl RoutineTiers {
         Self { routines, lanes, first: AtomicUsize::new(0), subject }
     }
 
+    /// See [`LaneCode::may_fork`].
+    pub(super) fn allow_forks(&mut self) {
+        for code in &mut self.lanes {
+            code.may_fork = true;
+        }
+    }
+
     /// See [`LaneCode::sieved_points`].
     pub(super) fn sieved_points(&self) -> Option<RangeInclusive<u32>> {
         self.lanes.first()?.sieved_points()

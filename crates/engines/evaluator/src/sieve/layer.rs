@@ -61,6 +61,18 @@ impl FarLayer {
         self.segments.len() * SEGMENT_BYTES
     }
 
+    fn is_finished(&self) -> bool {
+        self.finished.load(Ordering::Acquire) == self.stretches.len()
+    }
+
+    /// Lets the idle threads sieve too. The caller may run other chunks meanwhile, so it must hold no lock.
+    pub(crate) fn call_helpers(&self, base: &BasePrimes, control: &Control) {
+        if !self.is_finished() {
+            let threads = 0..rayon::current_num_threads();
+            threads.into_par_iter().inspect(note_helpers()).for_each(|_| self.help(base, control));
+        }
+    }
+
     /// Returns the complete window of a stretch of the terms.
     pub(crate) fn window(
         &self,
@@ -69,15 +81,11 @@ impl FarLayer {
         control: &Control,
     ) -> Result<PrimeWindow, Cancelled> {
         assert!(self.terms.contains(terms), "a window lies within its layer");
-        let is_finished = || self.finished.load(Ordering::Acquire) == self.stretches.len();
-        if !is_finished() {
-            // The list grows once, before threads share it.
-            base.with(self.terms.last().isqrt().min(BasePrimes::MAX), |_| ());
-            let threads = 0..rayon::current_num_threads();
-            threads.into_par_iter().inspect(note_helpers()).for_each(|_| self.help(base, control));
+        if !self.is_finished() {
+            self.help(base, control);
             control.check()?;
             drop(self.sieving.write());
-            assert!(is_finished(), "a thread finishes the stretches that it takes");
+            assert!(self.is_finished(), "a thread finishes the stretches that it takes");
         }
         Ok(base.with(NEAR_END, |primes| {
             PrimeWindow::from_bytes(terms, |wheel| self.bytes_of(wheel), primes, true)
@@ -87,6 +95,8 @@ impl FarLayer {
     /// Sieves until no stretch is left, or the task is cancelled. It never forks, so others can wait for it.
     #[expect(clippy::cast_possible_truncation, reason = "truncation keeps the place within a segment")]
     fn help(&self, base: &BasePrimes, control: &Control) {
+        // The list grows once, before threads share it.
+        base.with(self.terms.last().isqrt().min(BasePrimes::MAX), |_| ());
         let _sieving = self.sieving.read();
         let mut buckets = vec![Vec::new(); self.segments.len()];
         let mut taken = 0;

@@ -7,6 +7,7 @@
 mod base_primes;
 mod counts;
 mod factors;
+mod instructions;
 mod layer;
 mod primes;
 mod products;

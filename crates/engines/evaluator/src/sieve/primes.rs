@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{terms::Terms, wheel::Wheel};
+use super::{instructions::with_newer_instructions, terms::Terms, wheel::Wheel};
 use crate::words;
 
 const WORD_BITS: usize = u64::BITS as usize;
@@ -52,11 +52,6 @@ impl PrimeWindow {
         &self.words
     }
 
-    #[inline]
-    pub(crate) fn has(&self, index: usize) -> bool {
-        self.words[index / WORD_BITS] >> (index % WORD_BITS) & 1 == 1
-    }
-
     /// Returns those of `indices` whose bits are set.
     #[inline]
     pub(crate) fn ascending(&self, indices: Range<usize>) -> impl Iterator<Item = usize> {
@@ -92,29 +87,23 @@ impl PrimeWindow {
     /// Appends what [`PrimeWindow::ascending`] returns. It takes several bits of a word without a branch, since no
     /// processor can predict their number.
     pub(crate) fn list(&self, indices: Range<usize>, listed: &mut Vec<u32>) {
-        #[cfg(target_arch = "x86_64")]
-        if is_x86_feature_detected!("popcnt") && is_x86_feature_detected!("bmi1") {
-            #[target_feature(enable = "popcnt,bmi1")]
-            fn list(window: &PrimeWindow, indices: Range<usize>, listed: &mut Vec<u32>) {
-                window.list_bits(indices, listed);
-            }
-            // SAFETY: this CPU has both features.
-            return unsafe { list(self, indices, listed) };
-        }
-        self.list_bits(indices, listed);
+        with_newer_instructions(
+            #[inline(always)]
+            || self.list_bits(indices, listed),
+        );
     }
 
     #[inline(always)]
-    #[expect(clippy::inline_always, reason = "it takes the instruction set of its caller")]
     #[expect(clippy::cast_possible_truncation, reason = "a window has far fewer than 2^32 terms")]
     fn list_bits(&self, indices: Range<usize>, listed: &mut Vec<u32>) {
         const AT_ONCE: usize = 8;
         let words = indices.start / WORD_BITS..indices.end.div_ceil(WORD_BITS);
-        let mut length = listed.len();
+        let known = listed.len();
+        let mut length = known;
+        let mut mask = u64::MAX << (indices.start % WORD_BITS);
         for (word, mut bits) in words.clone().zip(self.words[words].iter().copied()) {
             let start = word * WORD_BITS;
-            bits &= u64::MAX << indices.start.saturating_sub(start);
-            bits &= u64::MAX >> (start + WORD_BITS).saturating_sub(indices.end);
+            bits &= std::mem::replace(&mut mask, u64::MAX);
             if listed.len() < length + WORD_BITS {
                 listed.resize(length + 16 * WORD_BITS, 0);
             }
@@ -130,6 +119,7 @@ impl PrimeWindow {
             }
             length += count;
         }
-        listed.truncate(length);
+        let beyond = listed[known..length].iter().rev().take_while(|index| **index as usize >= indices.end);
+        listed.truncate(length - beyond.count());
     }
 }

@@ -36,16 +36,31 @@ impl Terms {
         distance.is_multiple_of(self.step).then_some((distance / self.step) as usize)
     }
 
+    /// Replaces `listed` by the multiples of the ascending `primes`. The usual case runs on vectors.
+    #[inline(always)]
+    pub(super) fn list_multiples(self, primes: &[u32], listed: &mut Vec<Multiples>) {
+        let before = self.first - 1;
+        if self.step != 2 || !primes.first().is_some_and(|prime| suits_doubles(before, (*prime).into())) {
+            listed.clear();
+            return listed.extend(primes.iter().filter_map(|prime| self.multiples(*prime)));
+        }
+        listed.resize(primes.len(), Multiples { first: 0, stride: 0 });
+        for (multiples, prime) in listed.iter_mut().zip(primes) {
+            let prime = u64::from(*prime);
+            let first = halved(prime - 1 - remainder_by_doubles(before, prime), prime);
+            *multiples = Multiples { first: first as usize, stride: prime as usize };
+        }
+    }
+
     /// Returns the indices of the multiples of an odd prime. The first may lie beyond the window.
     #[inline]
     pub(super) fn multiples(self, prime: u32) -> Option<Multiples> {
         let prime = u64::from(prime);
         let lack = lack(self.first, prime);
-        let halved = |residue: u64| (residue + (residue & 1) * prime) >> 1;
         let first = match self.step {
             1 => lack,
-            2 => halved(lack),
-            4 => halved(halved(lack)),
+            2 => halved(lack, prime),
+            4 => halved(halved(lack, prime), prime),
             step => match if step < prime { step } else { remainder(step, prime) } {
                 0 => return (lack == 0).then_some(Multiples { first: 0, stride: 1 }),
                 step => remainder(lack * inverse(step as u32, prime as u32), prime),
@@ -61,21 +76,36 @@ pub(super) fn lack(value: u64, divisor: u64) -> u64 {
     divisor - 1 - remainder(value - 1, divisor)
 }
 
+/// Divides by 2 modulo an odd prime.
+#[inline]
+fn halved(residue: u64, prime: u64) -> u64 {
+    (residue + (residue & 1) * prime) >> 1
+}
+
+#[inline]
+fn remainder(value: u64, divisor: u64) -> u64 {
+    if suits_doubles(value, divisor) { remainder_by_doubles(value, divisor) } else { value % divisor }
+}
+
+#[inline]
+fn suits_doubles(value: u64, divisor: u64) -> bool {
+    value >> 50 < divisor && (8..1 << 52).contains(&divisor)
+}
+
 /// Returns `value % divisor`. Many processors divide doubles several times faster than words.
 ///
-/// The quotient is below 2^50, so two roundings and the dropped bit move it by less than 1/2. Its floor is then off by at
-/// most 1.
+/// The quotient is below 2^50, so two roundings and the dropped bit move it by less than 1/2. The nearest integer is then
+/// off by less than 1.
 #[inline]
 #[expect(clippy::cast_precision_loss, reason = "the error is corrected")]
-fn remainder(value: u64, divisor: u64) -> u64 {
-    if value >> 50 >= divisor || !(8..1 << 52).contains(&divisor) {
-        return value % divisor;
-    }
+fn remainder_by_doubles(value: u64, divisor: u64) -> u64 {
+    /// The doubles from here to twice as much are the integers.
+    const ROUNDER: f64 = (1_u64 << 52) as f64;
     let divisor = divisor.cast_signed();
     let quotient = 2.0 * (value >> 1).cast_signed() as f64 / divisor as f64;
-    let rest = value.cast_signed().wrapping_sub((quotient as i64).wrapping_mul(divisor));
-    let rest = (rest + (rest >> 63 & divisor)).cast_unsigned();
-    rest.min(rest.wrapping_sub(divisor.cast_unsigned()))
+    let nearest = ((quotient + ROUNDER).to_bits() - ROUNDER.to_bits()).cast_signed();
+    let rest = value.cast_signed().wrapping_sub(nearest.wrapping_mul(divisor));
+    (rest + (rest >> 63 & divisor)).cast_unsigned()
 }
 
 /// Inverts a unit by Euclid's algorithm. The cofactors alternate in sign, so only their magnitudes are kept.

@@ -7,7 +7,10 @@
 //! the first-level cache, and larger ones through all bytes at once. The largest have no whole turn.
 #![expect(clippy::cast_possible_truncation, reason = "an index is below a prime, or within a window")]
 
-use super::terms::{Multiples, Terms};
+use super::{
+    instructions::with_newer_instructions,
+    terms::{Multiples, Terms},
+};
 
 /// The primes below this have a pattern, if there are enough bytes.
 const PATTERN_END: usize = 170;
@@ -41,14 +44,17 @@ struct Turn {
     offsets: [u32; 8],
 }
 
+/// For the remainders of a prime and of its first multiple by the period, the number of steps from there to each spoke.
+type SpokeSteps<const PERIOD: usize> = [[[u8; 8]; PERIOD]; PERIOD];
+
 /// Calls a method with the wheel's period as a constant, which is quick to divide by.
 macro_rules! with_period {
     ($wheel:ident.$method:ident($($argument:expr),*)) => {
         match $wheel.period {
-            8 => $wheel.$method::<8>($($argument),*),
-            10 => $wheel.$method::<10>($($argument),*),
-            12 => $wheel.$method::<12>($($argument),*),
-            _ => $wheel.$method::<PERIOD_MAX>($($argument),*),
+            8 => with_newer_instructions(#[inline(always)] || $wheel.$method::<8>($($argument),*)),
+            10 => with_newer_instructions(#[inline(always)] || $wheel.$method::<10>($($argument),*)),
+            12 => with_newer_instructions(#[inline(always)] || $wheel.$method::<12>($($argument),*)),
+            _ => with_newer_instructions(#[inline(always)] || $wheel.$method::<PERIOD_MAX>($($argument),*)),
         }
     };
 }
@@ -111,28 +117,22 @@ impl Wheel {
         with_period!(self.spread(bytes))
     }
 
+    #[inline(always)]
     fn clear<const PERIOD: usize>(&self, bytes: &mut [u8], primes: &[u32]) {
         let length = bytes.len();
-        let (turning, largest) = split(primes, length * 3 / 2);
+        let (turning, largest) = split(primes, 3 * length);
         let (small, medium) = split(turning, SEGMENTED_END);
         let (smallest, small) = split(small, PATTERN_END.min(length / 64));
-        // For the remainder of a prime, the number of its steps that lead so many terms further within a period.
-        let mut steps = [[0; 2 * PERIOD_MAX]; PERIOD];
+        let mut steps = [[[0; 8]; PERIOD]; PERIOD];
         for (remainder, steps) in steps.iter_mut().enumerate() {
             for count in 0..PERIOD {
-                steps[count * remainder % PERIOD] = count as u8;
-                steps[count * remainder % PERIOD + PERIOD] = count as u8;
+                let distance = count * remainder % PERIOD;
+                for (bit, spoke) in self.spokes.into_iter().enumerate() {
+                    steps[spoke.wrapping_sub(distance).min(spoke + PERIOD - distance)][bit] = count as u8;
+                }
             }
         }
-        let turn = |prime: &u32| {
-            let Multiples { first, stride } = self.terms.multiples(*prime)?;
-            let steps = &steps[stride % PERIOD][PERIOD - first % PERIOD..];
-            let mut offsets = [0; 8];
-            for (offset, spoke) in offsets.iter_mut().zip(self.spokes) {
-                *offset = (first as u32 + u32::from(steps[spoke]) * prime) / PERIOD as u32;
-            }
-            Some(Turn { start: 0, prime: stride, offsets })
-        };
+        let turn = |prime: &u32| Some(Turn::new(self.terms.multiples(*prime)?, &steps));
 
         let patterns = patterns(smallest.iter().filter_map(turn), PATTERN_BYTES_MAX.min(length / 8));
         let mut turns: Vec<Turn> = small.iter().filter_map(turn).collect();
@@ -148,16 +148,20 @@ impl Wheel {
         for turn in &turns {
             turn.clear_rest(bytes);
         }
+        let mut pending = Vec::new();
+        // The divisions of a group overlap, since no mispredicted branch stands between them.
         for group in medium.chunks(GROUP_PRIMES) {
-            turns.clear();
-            turns.extend(group.iter().filter_map(turn));
-            for turn in &mut turns {
+            self.terms.list_multiples(group, &mut pending);
+            for multiples in &pending {
+                let mut turn = Turn::new(*multiples, &steps);
                 turn.clear_whole(bytes);
                 turn.clear_rest(bytes);
             }
         }
         self.visit::<PERIOD>(largest, |hits| {
-            hits.iter().for_each(|hit| bytes[(hit >> 8) as usize] &= !(*hit as u8))
+            for hit in hits {
+                bytes[(hit >> 8) as usize] &= !(*hit as u8);
+            }
         });
     }
 
@@ -167,17 +171,18 @@ impl Wheel {
     }
 
     /// Each pass takes one multiple of each prime of a group, so that no branch depends on a single prime.
+    #[inline(always)]
     fn visit<const PERIOD: usize>(&self, primes: &[u32], mut found: impl FnMut(&[u64])) {
         let terms = self.terms;
         let mut pending = [Multiples { first: 0, stride: 0 }; GROUP_PRIMES];
+        let mut firsts = Vec::new();
         let mut hits = [0; GROUP_PRIMES];
         for group in primes.chunks(GROUP_PRIMES) {
             let mut count = 0;
-            for prime in group {
-                if let Some(multiples) = terms.multiples(*prime) {
-                    pending[count % GROUP_PRIMES] = multiples;
-                    count += usize::from(multiples.first < terms.length);
-                }
+            terms.list_multiples(group, &mut firsts);
+            for multiples in &firsts {
+                pending[count % GROUP_PRIMES] = *multiples;
+                count += usize::from(multiples.first < terms.length);
             }
             while count > 0 {
                 let mut hit_count = 0;
@@ -194,6 +199,7 @@ impl Wheel {
         }
     }
 
+    #[inline(always)]
     fn spread<const PERIOD: usize>(&self, mut bytes: Vec<u8>) -> Vec<u64> {
         let mut periods = [0_u16; 256];
         for byte in 1..periods.len() {
@@ -228,8 +234,22 @@ impl Wheel {
 }
 
 impl Turn {
+    #[inline(always)]
+    fn new<const PERIOD: usize>(multiples: Multiples, steps: &SpokeSteps<PERIOD>) -> Self {
+        let first = multiples.first as u32;
+        let prime = multiples.stride as u32;
+        let period = PERIOD as u32;
+        let mut offsets = [0; 8];
+        for (offset, steps) in
+            offsets.iter_mut().zip(steps[(prime % period) as usize][(first % period) as usize])
+        {
+            *offset = (first + u32::from(steps) * prime) / period;
+        }
+        Self { start: 0, prime: multiples.stride, offsets }
+    }
+
     /// Clears the further turns that end within `bytes`.
-    #[inline]
+    #[inline(always)]
     fn clear_whole(&mut self, bytes: &mut [u8]) {
         let length = bytes.len();
         let offsets = self.offsets;
@@ -247,7 +267,7 @@ impl Turn {
     }
 
     /// Clears the last turn, which is incomplete.
-    #[inline]
+    #[inline(always)]
     fn clear_rest(&self, bytes: &mut [u8]) {
         let rest = &mut bytes[self.start..];
         let mut spares = [0_u8; 8];
@@ -285,6 +305,7 @@ fn patterns(turns: impl Iterator<Item = Turn>, bytes_max: usize) -> Vec<Vec<u8>>
 }
 
 /// Intersects `bytes` with the repetitions of `pattern`, from its byte `phase` on.
+#[inline(always)]
 fn apply(pattern: &[u8], phase: usize, bytes: &mut [u8]) {
     let intersect =
         |bytes: &mut [u8], masks: &[u8]| bytes.iter_mut().zip(masks).for_each(|(byte, mask)| *byte &= mask);

@@ -70,11 +70,9 @@ fn bernoulli_numbers_follow_their_recurrence() {
 }
 
 #[test]
-fn counting_primes_without_a_list_equals_the_sieve() {
-    // Only an integer is looked up in the sieve.
+fn the_primes_up_to_a_fraction_are_those_up_to_its_floor() {
     assert_true("all(n in 0..3000: prime_pi(n + 1/2) == prime_pi(n))");
-    assert_true("all(r in 40..64, d in -1..=1: prime_pi(r^4 + d + 1/2) == prime_pi(r^4 + d))");
-    assert_true("all(r in 4000..4096, d in -1..=0: prime_pi(r^2 + d + 1/2) == prime_pi(r^2 + d))");
+    assert_true("all(r in 4000..4200, d in -1..=0: prime_pi(r^2 + d + 1/2) == prime_pi(r^2 + d))");
 }
 
 #[test]

@@ -11,6 +11,7 @@ mod expression_integers;
 mod expression_range;
 mod expression_residues;
 mod expression_searches;
+mod kept_sieves;
 mod lanes;
 mod random_statements;
 mod real_values;

@@ -110,12 +110,12 @@ fn check_one_run(statement: &str, length: u32) -> u32 {
     result.evaluated
 }
 
-const STEPS: [i128; 14] = [1, 1, 1, -1, 2, -2, 3, 4, 6, -7, 30, 131, -210, 65_537];
+const STEPS: [i128; 15] = [1, 1, 1, -1, 2, -2, 3, 4, 6, -7, 30, 131, -210, 65_537, 5];
 
 #[test]
 fn sieved_primes_are_those_of_exact_arithmetic() {
     // The smallest primes, the squares of the last prime with a pattern and of the first without, and the widths.
-    let edges = [0, 127 * 127, 131 * 131, 8191 * 8191, 8209 * 8209, 1 << 24, 1 << 32, 1 << 44, 1 << 63];
+    let edges = [0, 167 * 167, 173 * 173, 6143 * 6143, 6151 * 6151, 1 << 24, 1 << 32, 1 << 44, 1 << 63];
     let mut draws = Draws(1);
     let mut gated = 0;
     for case in 0..test_scale::cases(150) {

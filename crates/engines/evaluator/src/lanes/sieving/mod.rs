@@ -225,11 +225,15 @@ impl<'a> BlockSieves<'a> {
         }
         let (window, map) =
             self.prime_windows.iter().flatten().find_map(|window| Some((window, map(window)?)))?;
-        let shift = shift(window);
-        call.write(&self.points, |offset| {
-            let index = map.at(offset);
-            i64::from(window.has(index >> shift)) & i64::from(index & shift == 0)
-        });
+        let words = window.words();
+        let bit = move |index: usize| i64::from(words[index / 64] & 1 << (index % 64) != 0);
+        if shift(window) == 0 {
+            call.write(&self.points, move |offset| bit(map.at(offset)));
+        } else {
+            call.write(&self.points, move |offset| {
+                bit(map.at(offset) / 2) & i64::from(map.at(offset) % 2 == 0)
+            });
+        }
         if window.is_complete {
             call.selected.memory.remove_range(call.unsieved, call.part.lanes.clone());
         } else {
@@ -362,8 +366,9 @@ impl PartCall<'_> {
                 .zip(self.part.offsets.clone())
                 .for_each(|(result, offset)| result.set(result_at(offset)));
         } else {
+            let first_point = self.part.first_point;
             for (result, point) in self.results.iter().zip(&points[self.part.lanes.clone()]) {
-                result.set(result_at(point - self.part.first_point));
+                result.set(result_at(point - first_point));
             }
         }
     }

@@ -70,6 +70,8 @@ pub(in crate::lanes) struct WindowSource<'a> {
     pub(in crate::lanes) row: Option<&'a RangeInclusive<i128>>,
     /// The number of sieved calls.
     pub(in crate::lanes) calls: usize,
+    /// See [`FarLayer::call_helpers`].
+    pub(in crate::lanes) may_fork: bool,
     pub(in crate::lanes) control: &'a Control,
 }
 
@@ -123,7 +125,12 @@ impl WindowSource<'_> {
         let terms = ahead.odd_terms(step)?;
         let tests = demand.among(ahead.points());
         let window = match self.layer(terms, request, outlook) {
-            Some(layer) => layer.window(terms, &self.store.base, self.control).ok()?,
+            Some(layer) => {
+                if self.may_fork {
+                    layer.call_helpers(&self.store.base, self.control);
+                }
+                layer.window(terms, &self.store.base, self.control).ok()?
+            }
             None => self.plain_primes(terms, tests)?,
         };
         Some(if ahead.points() > span.points() {
