@@ -5,7 +5,7 @@ use std::{num::NonZeroUsize, sync::Arc};
 
 use arithmetic::control::Control;
 
-use crate::{ranks::PrimeRanks, sieve::SieveStore};
+use crate::{memo::Memo, ranks::PrimeRanks, sieve::SieveStore};
 
 /// A cache may always take this much. It is part of the memory that a worker leaves free for expressions.
 const BYTES_MIN: u64 = 16 << 20;
@@ -18,6 +18,7 @@ const MEMO_BYTES_MAX: u64 = 64 << 20;
 #[derive(Debug)]
 pub struct ScanCache {
     bytes: u64,
+    pub(crate) memo: Memo,
     pub(crate) sieves: SieveStore,
     pub(crate) ranks: PrimeRanks,
 }
@@ -42,7 +43,12 @@ impl ScanCache {
         let bytes = bytes.max(BYTES_MIN);
         let memo_bytes = (bytes / 4).min(MEMO_BYTES_MAX);
         let rest = usize::try_from(bytes - memo_bytes).unwrap_or(usize::MAX);
-        Self { bytes, sieves: SieveStore::within(rest / 4 * 3), ranks: PrimeRanks::within(rest / 4) }
+        Self {
+            bytes,
+            memo: Memo::within(memo_bytes),
+            sieves: SieveStore::within(rest / 4 * 3),
+            ranks: PrimeRanks::within(rest / 4),
+        }
     }
 
     /// Lets the computation of `control` use this cache. It must not have begun.

@@ -20,6 +20,7 @@ mod ranks;
 mod runner;
 mod scalar;
 mod sieving;
+mod tables;
 mod vector;
 mod wide;
 
@@ -29,7 +30,7 @@ use std::{
 };
 
 pub use self::{
-    block::{LaneRequest, LaneResult, SeenPoint},
+    block::{LaneRequest, LaneResult, NO_TERM, SeenPoint},
     instruction_set::InstructionSet,
 };
 use arithmetic::control::{Cancelled, Control};
@@ -37,6 +38,7 @@ use expression::{Goal, Scan};
 
 use crate::{
     cache::ScanCache,
+    expression::tables::ScanTables,
     routine::{PointRun, Routine},
 };
 
@@ -118,6 +120,17 @@ impl LaneCode {
         request: LaneRequest<'_>,
         control: &Control,
     ) -> Result<LaneResult, Cancelled> {
+        self.run_reading(runs, request, &ScanTables::default(), control)
+    }
+
+    /// Like [`LaneCode::run_with`], for a routine that may read `tables`.
+    pub(crate) fn run_reading(
+        &self,
+        runs: &[PointRun],
+        request: LaneRequest<'_>,
+        tables: &ScanTables<'_>,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
         let Some(code) = &self.code else {
             let points = runs.iter().map(|run| run.length).sum();
             return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
@@ -126,6 +139,7 @@ impl LaneCode {
         let reused = idle_buffers().pop();
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
         let cache = ScanCache::of(control);
+        let pages = tables::HeldPages::new(tables, runs);
         let source = sieving::WindowSource {
             store: &cache.sieves,
             row: self.row.as_ref(),
@@ -135,7 +149,8 @@ impl LaneCode {
         };
         let ranks = ranks::BlockRanks::new(self.has_far_ranks.then_some(&cache.ranks), control);
         let sieves = sieving::BlockSieves::new(source, code);
-        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, ranks, control);
+        let runner =
+            runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, ranks, pages, control);
         let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);
         result

@@ -10,13 +10,14 @@
 use arithmetic::control::{Cancelled, Control};
 
 use super::{
-    code::{Column, GROUP_LANES, LaneCall, LaneFrame, LaneLoop, Mask, MaskTest},
+    code::{Column, GROUP_LANES, LaneCall, LaneFrame, LaneLoop, Mask, MaskTest, ScalarOperation},
     instruction_set::InstructionSet,
     kernels::StepCursor,
     memory::LaneMemory,
     ranks::BlockRanks,
     scalar::{PackedLanes, ScalarLanes, two_limbs},
     sieving::BlockSieves,
+    tables::HeldPages,
 };
 use crate::expression::MixedEvidence;
 
@@ -33,6 +34,7 @@ pub(super) struct FrameRunner<'a> {
     pub(super) mixed: Vec<Option<MixedEvidence>>,
     pub(super) sieves: BlockSieves<'a>,
     pub(super) ranks: BlockRanks<'a>,
+    pages: HeldPages<'a>,
     packed: PackedLanes,
     exhausted_points: usize,
 }
@@ -43,6 +45,7 @@ impl<'a> FrameRunner<'a> {
         instructions: InstructionSet,
         sieves: BlockSieves<'a>,
         ranks: BlockRanks<'a>,
+        pages: HeldPages<'a>,
         control: &'a Control,
     ) -> Self {
         Self {
@@ -52,6 +55,7 @@ impl<'a> FrameRunner<'a> {
             mixed: Vec::new(),
             sieves,
             ranks,
+            pages,
             packed: PackedLanes::default(),
             exhausted_points: 0,
         }
@@ -79,7 +83,12 @@ impl<'a> FrameRunner<'a> {
             let selected = ScalarLanes { memory, mask, deferred: frame.deferred, lanes: cursor.lanes };
             match &frame.calls[call as usize] {
                 LaneCall::Scalar(step) if self.ranks.answer(step, selected) => {}
-                LaneCall::Scalar(step) => selected.run(step, &mut self.packed),
+                LaneCall::Scalar(step) => match step.operation {
+                    ScalarOperation::Recall { read, part } => {
+                        self.pages.recall(read.into(), part, step, selected)?;
+                    }
+                    _ => selected.run(step, &mut self.packed),
+                },
                 LaneCall::Sieved(step) => {
                     let mask = self.sieves.answer(step, selected);
                     ScalarLanes { mask, ..selected }.run(&step.scalar, &mut self.packed);

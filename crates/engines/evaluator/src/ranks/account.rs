@@ -22,6 +22,8 @@ pub(crate) struct RankAccount {
     /// The key of the last question's page, or 0.
     latest: u64,
     free_units: u64,
+    /// The free work that [`RankAccount::enter`] has used.
+    pub(crate) uncharged_units: u64,
 }
 
 impl RankAccount {
@@ -40,6 +42,7 @@ impl RankAccount {
         };
         let free = units.min(self.free_units);
         self.free_units -= free;
+        self.uncharged_units += free;
         units - free
     }
 
