@@ -2,7 +2,7 @@
 
 /// Only the code that is inlined into `run` gains.
 #[inline]
-pub(super) fn with_newer_instructions<T>(run: impl FnOnce() -> T) -> T {
+pub(crate) fn with_newer_instructions<T>(run: impl FnOnce() -> T) -> T {
     #[cfg(target_arch = "x86_64")]
     if arithmetic::cpu::features::has_avx2()
         && is_x86_feature_detected!("bmi1")

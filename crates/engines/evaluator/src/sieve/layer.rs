@@ -136,7 +136,7 @@ impl FarLayer {
     }
 
     fn bytes_of(&self, window: &Wheel) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(window.bytes());
+        let mut bytes = window.new_bytes();
         while bytes.len() < window.bytes() {
             let next = self.wheel.byte_of(window) + bytes.len();
             let rest = &self.segment(next / SEGMENT_BYTES)[next % SEGMENT_BYTES..];

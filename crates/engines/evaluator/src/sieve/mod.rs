@@ -3,6 +3,7 @@
 //!
 //! Far out, many windows of primes share a `layer`, which their largest sieving primes have passed. `store` keeps all that
 //! outlives a chunk.
+#![expect(clippy::inline_always, reason = "inlined code takes the instruction set of its caller")]
 
 mod base_primes;
 mod counts;
@@ -19,6 +20,7 @@ pub(crate) use self::{
     base_primes::BasePrimes,
     counts::FactorCount,
     factors::{FactorValues, FactorWindow},
+    instructions::with_newer_instructions,
     layer::FarLayer,
     primes::PrimeWindow,
     products::Multiplicative,

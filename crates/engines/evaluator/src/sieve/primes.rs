@@ -20,7 +20,7 @@ pub(crate) struct PrimeWindow {
 impl PrimeWindow {
     /// Sieves with the first odd `primes`. They are complete if they reach the square root of the last term.
     pub(crate) fn new(terms: Terms, primes: &[u32], is_complete: bool) -> Self {
-        Self::from_bytes(terms, |wheel| vec![u8::MAX; wheel.bytes()], primes, is_complete)
+        Self::from_bytes(terms, Wheel::new_bytes, primes, is_complete)
     }
 
     /// Like [`PrimeWindow::new`], but begins with `bytes` that other primes have sieved. None of those is a term.

@@ -20,6 +20,7 @@ const SEGMENT_BYTES: usize = 24 << 10;
 const SEGMENTED_END: usize = 6 << 10;
 /// The primes that have few multiples are taken in groups of this size.
 const GROUP_PRIMES: usize = 256;
+const SPARE_BYTES: usize = 8;
 const PERIOD_MAX: usize = 15;
 
 /// Lays out a stretch of a progression in bytes. Two stretches agree on where a byte begins.
@@ -44,8 +45,9 @@ struct Turn {
     offsets: [u32; 8],
 }
 
-/// For the remainders of a prime and of its first multiple by the period, the number of steps from there to each spoke.
-type SpokeSteps<const PERIOD: usize> = [[[u8; 8]; PERIOD]; PERIOD];
+/// For the remainders of a prime and of its first multiple by the period, the number of steps from there to each spoke, and
+/// the whole periods to which the remainders then add up.
+type SpokeSteps<const PERIOD: usize> = [[[[u8; 8]; 2]; PERIOD]; PERIOD];
 
 /// Calls a method with the wheel's period as a constant, which is quick to divide by.
 macro_rules! with_period {
@@ -106,29 +108,39 @@ impl Wheel {
         self.terms.length.div_ceil(self.period)
     }
 
+    /// Returns an empty list that [`Wheel::sieve`] need not move.
+    pub(super) fn new_bytes(&self) -> Vec<u8> {
+        Vec::with_capacity(self.bytes() + 128)
+    }
+
     /// Returns the byte at which a stretch of these terms begins.
     pub(super) fn byte_of(&self, inner: &Self) -> usize {
         ((inner.terms.first - self.terms.first) / self.terms.step) as usize / self.period
     }
 
     /// Clears all multiples of the ascending `primes`, also the primes themselves. Returns a bit for each term of the stretch.
+    /// `bytes` is empty, or other primes have sieved it.
     pub(super) fn sieve(&self, mut bytes: Vec<u8>, primes: &[u32]) -> Vec<u64> {
+        bytes.resize(self.bytes() + SPARE_BYTES, u8::MAX);
         with_period!(self.clear(&mut bytes, split(primes, 7).1));
         with_period!(self.spread(bytes))
     }
 
     #[inline(always)]
     fn clear<const PERIOD: usize>(&self, bytes: &mut [u8], primes: &[u32]) {
-        let length = bytes.len();
+        let length = bytes.len() - SPARE_BYTES;
         let (turning, largest) = split(primes, 3 * length);
         let (small, medium) = split(turning, SEGMENTED_END);
         let (smallest, small) = split(small, PATTERN_END.min(length / 64));
-        let mut steps = [[[0; 8]; PERIOD]; PERIOD];
+        let mut steps = [[[[0; 8]; 2]; PERIOD]; PERIOD];
         for (remainder, steps) in steps.iter_mut().enumerate() {
             for count in 0..PERIOD {
                 let distance = count * remainder % PERIOD;
                 for (bit, spoke) in self.spokes.into_iter().enumerate() {
-                    steps[spoke.wrapping_sub(distance).min(spoke + PERIOD - distance)][bit] = count as u8;
+                    let carry = usize::from(spoke < distance);
+                    let [counts, carries] = &mut steps[spoke + carry * PERIOD - distance];
+                    counts[bit] = count as u8;
+                    carries[bit] = (count * remainder / PERIOD + carry) as u8;
                 }
             }
         }
@@ -154,7 +166,7 @@ impl Wheel {
             self.terms.list_multiples(group, &mut pending);
             for multiples in &pending {
                 let mut turn = Turn::new(*multiples, &steps);
-                turn.clear_whole(bytes);
+                turn.clear_whole(&mut bytes[..length]);
                 turn.clear_rest(bytes);
             }
         }
@@ -240,10 +252,9 @@ impl Turn {
         let prime = multiples.stride as u32;
         let period = PERIOD as u32;
         let mut offsets = [0; 8];
-        for (offset, steps) in
-            offsets.iter_mut().zip(steps[(prime % period) as usize][(first % period) as usize])
-        {
-            *offset = (first + u32::from(steps) * prime) / period;
+        let [counts, carries] = &steps[(prime % period) as usize][(first % period) as usize];
+        for (bit, offset) in offsets.iter_mut().enumerate() {
+            *offset = first / period + u32::from(counts[bit]) * (prime / period) + u32::from(carries[bit]);
         }
         Self { start: 0, prime: multiples.stride, offsets }
     }
@@ -266,20 +277,14 @@ impl Turn {
         self.start = length - rest.len();
     }
 
-    /// Clears the last turn, which is incomplete.
+    /// Clears the last turn, which is incomplete. The multiples beyond the end go to the spare bytes, without a branch.
     #[inline(always)]
     fn clear_rest(&self, bytes: &mut [u8]) {
         let rest = &mut bytes[self.start..];
-        let mut spares = [0_u8; 8];
-        for (bit, (offset, spare)) in self.offsets.into_iter().zip(&mut spares).enumerate() {
+        let end = rest.len().checked_sub(SPARE_BYTES).expect("no whole turn reaches the spare bytes");
+        for (bit, offset) in self.offsets.into_iter().enumerate() {
             let offset = offset as usize;
-            let byte = std::hint::select_unpredictable(
-                offset < rest.len(),
-                rest.as_mut_ptr().wrapping_add(offset),
-                spare,
-            );
-            // SAFETY: it points into `rest`, or to `spare`.
-            unsafe { *byte &= !(1 << bit) };
+            rest[std::hint::select_unpredictable(offset < end, offset, end + bit)] &= !(1 << bit);
         }
     }
 }

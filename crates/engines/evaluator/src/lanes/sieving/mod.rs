@@ -33,7 +33,9 @@ use super::{
 };
 use crate::{
     routine::{Operation, PointRun, Progression, SievedCall},
-    sieve::{FactorCount, FactorValues, FactorWindow, Multiplicative, PrimeWindow, Terms},
+    sieve::{
+        FactorCount, FactorValues, FactorWindow, Multiplicative, PrimeWindow, Terms, with_newer_instructions,
+    },
     words,
 };
 
@@ -211,7 +213,7 @@ impl<'a> BlockSieves<'a> {
     fn test_primes(&mut self, call: &PartCall<'_>) -> Option<()> {
         let is_complete = self.prime_windows[0].as_ref().is_some_and(|window| window.is_complete);
         if self.gate == Some(call.index) && call.part.are_candidates && is_complete {
-            call.results.iter().for_each(|result| result.set(1));
+            with_newer_instructions(|| call.results.iter().for_each(|result| result.set(1)));
             call.selected.memory.remove_range(call.unsieved, call.part.lanes.clone());
             return Some(());
         }
@@ -367,9 +369,12 @@ impl PartCall<'_> {
                 .for_each(|(result, offset)| result.set(result_at(offset)));
         } else {
             let first_point = self.part.first_point;
-            for (result, point) in self.results.iter().zip(&points[self.part.lanes.clone()]) {
-                result.set(result_at(point - first_point));
-            }
+            let lanes = self.results.iter().zip(&points[self.part.lanes.clone()]);
+            with_newer_instructions(move || {
+                for (result, point) in lanes {
+                    result.set(result_at(point - first_point));
+                }
+            });
         }
     }
 
