@@ -5,15 +5,15 @@ use std::ops::Range;
 use winnow::stream::Location;
 
 use crate::{
-    BinaryOperator, ErrorKind, Expression, Form, LogicFormula, PostfixStep, Term, Values,
+    BinaryOperator, Dialect, ErrorKind, Expression, Form, LogicFormula, PostfixStep, Term, Values,
     folding::{ConstantBounds, FoldFault, Folded, fold, fold_constants},
     grammar::binding::binding,
     grammar::complete_expression,
     grammar::header::{LocatedHeader, header},
     grammar::token::{Parsed, ParserInput, at_keyword, fail, rest, take_token},
-    inlining::Inliner,
+    inlining::inline_definitions,
     parts::with_inner,
-    scan::{Goal, Scan, box_sides, scopes::body_scope},
+    scan::{Goal, Scan, box_sides},
 };
 
 /// A parsed input.
@@ -37,6 +37,12 @@ pub struct RangeStatement {
     pub body_span: Range<usize>,
     /// Always boolean.
     pub body: Expression,
+}
+
+impl RangeStatement {
+    pub(crate) fn scan(self, dialect: Dialect) -> Scan {
+        Scan { dialect, ..Scan::of_range(&self.variable, self.first..=self.last, self.body) }
+    }
 }
 
 impl Statement {
@@ -63,24 +69,6 @@ pub(crate) struct StatementParts {
 }
 
 impl StatementParts {
-    fn inline_definitions(&mut self) {
-        let (constants, header, body) = match &mut self.rest {
-            Statement::Plain(expression) => (&mut self.constants, None, expression),
-            Statement::Scan(scan) => (&mut scan.constants, Some(&mut scan.header), &mut scan.body),
-            Statement::Range(_) => return,
-        };
-        let mut inliner = Inliner::default();
-        for (scope, constant) in constants.iter_mut().enumerate() {
-            inliner.expression(constant, scope);
-        }
-        let mut scope = constants.len();
-        if let Some(header) = header {
-            inliner.header(header, scope);
-            scope = body_scope(header, scope);
-        }
-        inliner.expression(body, scope);
-    }
-
     pub(crate) fn joined(self) -> Statement {
         let Statement::Plain(innermost) = self.rest else { return self.rest };
         let wrap = |body: Expression, value: Expression| {
@@ -94,8 +82,12 @@ impl StatementParts {
 
 pub(crate) fn statement(input: &mut ParserInput<'_>) -> Parsed<StatementParts> {
     let mut parts = written_statement(input)?;
-    if input.state.dialect.has_general_rewrites() {
-        parts.inline_definitions();
+    match &mut parts.rest {
+        Statement::Plain(expression) if input.state.dialect.has_general_rewrites() => {
+            inline_definitions(&mut parts.constants, None, expression);
+        }
+        Statement::Scan(scan) => scan.inline_definitions(),
+        _ => {}
     }
     Ok(parts)
 }
@@ -150,7 +142,8 @@ fn check_bounds(input: &mut ParserInput<'_>, located: &LocatedHeader, known: &[F
         }
         for (bound, span) in variable.values.parts().into_iter().zip([&spans.first, &spans.end]) {
             let value = fold(bound, known);
-            if value == Err(FoldFault::Overflow) {
+            let may_be_far = *span == spans.end && input.state.dialect.has_far_ends();
+            if value == Err(FoldFault::Overflow) && !may_be_far {
                 let message = "the bound of a range must lie between -2^127 and 2^127 - 1, and so must every step \
                                on the way to it";
                 return fail(ErrorKind::Syntax, span.clone(), message.to_owned());

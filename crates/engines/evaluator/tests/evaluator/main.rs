@@ -12,6 +12,7 @@ mod expression_integers;
 mod expression_range;
 mod expression_residues;
 mod expression_searches;
+mod far_ends;
 mod kept_sieves;
 mod lanes;
 mod loans;
