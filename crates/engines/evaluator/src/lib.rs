@@ -13,6 +13,7 @@ pub mod comparison;
 pub mod expression;
 pub mod lanes;
 mod memo;
+mod ranks;
 pub mod routine;
 pub mod scan;
 mod sieve;

@@ -14,6 +14,7 @@ use super::{
     instruction_set::InstructionSet,
     kernels::StepCursor,
     memory::LaneMemory,
+    ranks::BlockRanks,
     scalar::{PackedLanes, ScalarLanes, two_limbs},
     sieving::BlockSieves,
     tables::HeldPages,
@@ -32,6 +33,7 @@ pub(super) struct FrameRunner<'a> {
     /// The checksum of the kind `Mixed` for each lane, once it has absorbed a value.
     pub(super) mixed: Vec<Option<MixedEvidence>>,
     pub(super) sieves: BlockSieves<'a>,
+    pub(super) ranks: BlockRanks<'a>,
     pages: HeldPages<'a>,
     packed: PackedLanes,
     exhausted_points: usize,
@@ -42,6 +44,7 @@ impl<'a> FrameRunner<'a> {
         memory: LaneMemory<'a>,
         instructions: InstructionSet,
         sieves: BlockSieves<'a>,
+        ranks: BlockRanks<'a>,
         pages: HeldPages<'a>,
         control: &'a Control,
     ) -> Self {
@@ -51,6 +54,7 @@ impl<'a> FrameRunner<'a> {
             control,
             mixed: Vec::new(),
             sieves,
+            ranks,
             pages,
             packed: PackedLanes::default(),
             exhausted_points: 0,
@@ -78,6 +82,7 @@ impl<'a> FrameRunner<'a> {
             };
             let selected = ScalarLanes { memory, mask, deferred: frame.deferred, lanes: cursor.lanes };
             match &frame.calls[call as usize] {
+                LaneCall::Scalar(step) if self.ranks.answer(step, selected) => {}
                 LaneCall::Scalar(step) => match step.operation {
                     ScalarOperation::Recall { read, part } => {
                         self.pages.recall(read.into(), part, step, selected)?;

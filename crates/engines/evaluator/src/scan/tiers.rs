@@ -41,7 +41,7 @@ impl RoutineTiers {
         let routines = source.routines();
         let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
         let all = || routines.iter().chain(&filters);
-        let lanes = all().map(|(_, routine)| LaneCode::new(routine)).collect();
+        let lanes = all().map(|(_, routine)| LaneCode::new(routine).for_scan(source.scan)).collect();
         let whole_tiers = all().filter(|(expectation, _)| *expectation == Expectation::Whole).count();
         let routines = if source.reads.is_empty() {
             routines
@@ -50,6 +50,13 @@ impl RoutineTiers {
         };
         let routines = routines.into_iter().map(|(_, routine)| routine).collect();
         Self { routines, lanes, whole_tiers, first: AtomicUsize::new(0), subject }
+    }
+
+    /// See [`LaneCode::may_fork`].
+    pub(super) fn allow_forks(&mut self) {
+        for code in &mut self.lanes {
+            code.may_fork = true;
+        }
     }
 
     /// See [`LaneCode::sieved_points`].

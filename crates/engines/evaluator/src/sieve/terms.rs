@@ -26,9 +26,30 @@ impl Terms {
         self.at(self.length - 1)
     }
 
+    /// Returns whether `other` is a stretch of these terms.
+    pub(crate) fn contains(self, other: Self) -> bool {
+        self.step == other.step && other.last() <= self.last() && self.index_of(other.first).is_some()
+    }
+
     pub(super) fn index_of(self, value: u64) -> Option<usize> {
         let distance = value.checked_sub(self.first).filter(|_| value <= self.last())?;
         distance.is_multiple_of(self.step).then_some((distance / self.step) as usize)
+    }
+
+    /// Replaces `listed` by the multiples of the ascending `primes`. The usual case runs on vectors.
+    #[inline(always)]
+    pub(super) fn list_multiples(self, primes: &[u32], listed: &mut Vec<Multiples>) {
+        let before = self.first - 1;
+        if self.step != 2 || !primes.first().is_some_and(|prime| suits_doubles(before, (*prime).into())) {
+            listed.clear();
+            return listed.extend(primes.iter().filter_map(|prime| self.multiples(*prime)));
+        }
+        listed.resize(primes.len(), Multiples { first: 0, stride: 0 });
+        for (multiples, prime) in listed.iter_mut().zip(primes) {
+            let prime = u64::from(*prime);
+            let first = halved(prime - 1 - remainder_by_doubles(before, prime), prime);
+            *multiples = Multiples { first: first as usize, stride: prime as usize };
+        }
     }
 
     /// Returns the indices of the multiples of an odd prime. The first may lie beyond the window.
@@ -38,10 +59,11 @@ impl Terms {
         let lack = lack(self.first, prime);
         let first = match self.step {
             1 => lack,
-            2 => (lack + (lack & 1) * prime) >> 1,
-            step => match step % prime {
+            2 => halved(lack, prime),
+            4 => halved(halved(lack, prime), prime),
+            step => match if step < prime { step } else { remainder(step, prime) } {
                 0 => return (lack == 0).then_some(Multiples { first: 0, stride: 1 }),
-                step => lack * inverse(step as u32, prime as u32) % prime,
+                step => remainder(lack * inverse(step as u32, prime as u32), prime),
             },
         };
         Some(Multiples { first: first as usize, stride: prime as usize })
@@ -51,7 +73,39 @@ impl Terms {
 /// Returns the distance from a positive `value` up to the next multiple of `divisor`.
 #[inline]
 pub(super) fn lack(value: u64, divisor: u64) -> u64 {
-    divisor - 1 - (value - 1) % divisor
+    divisor - 1 - remainder(value - 1, divisor)
+}
+
+/// Divides by 2 modulo an odd prime.
+#[inline]
+fn halved(residue: u64, prime: u64) -> u64 {
+    (residue + (residue & 1) * prime) >> 1
+}
+
+#[inline]
+fn remainder(value: u64, divisor: u64) -> u64 {
+    if suits_doubles(value, divisor) { remainder_by_doubles(value, divisor) } else { value % divisor }
+}
+
+#[inline]
+fn suits_doubles(value: u64, divisor: u64) -> bool {
+    value >> 50 < divisor && (8..1 << 52).contains(&divisor)
+}
+
+/// Returns `value % divisor`. Many processors divide doubles several times faster than words.
+///
+/// The quotient is below 2^50, so two roundings and the dropped bit move it by less than 1/2. The nearest integer is then
+/// off by less than 1.
+#[inline]
+#[expect(clippy::cast_precision_loss, reason = "the error is corrected")]
+fn remainder_by_doubles(value: u64, divisor: u64) -> u64 {
+    /// The doubles from here to twice as much are the integers.
+    const ROUNDER: f64 = (1_u64 << 52) as f64;
+    let divisor = divisor.cast_signed();
+    let quotient = 2.0 * (value >> 1).cast_signed() as f64 / divisor as f64;
+    let nearest = ((quotient + ROUNDER).to_bits() - ROUNDER.to_bits()).cast_signed();
+    let rest = value.cast_signed().wrapping_sub(nearest.wrapping_mul(divisor));
+    (rest + (rest >> 63 & divisor)).cast_unsigned()
 }
 
 /// Inverts a unit by Euclid's algorithm. The cofactors alternate in sign, so only their magnitudes are kept.

@@ -14,6 +14,7 @@ mod expression_range;
 mod expression_residues;
 mod expression_searches;
 mod far_ends;
+mod kept_sieves;
 mod lanes;
 mod loans;
 mod random_statements;

@@ -14,7 +14,10 @@ use job::expressions::RefusalKind;
 use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX};
 
 use super::{PointEvaluator, VariableValues};
-use crate::expression::{evidence::Evidence, work::EvalStop};
+use crate::{
+    expression::{evidence::Evidence, work::EvalStop},
+    ranks::RankAccount,
+};
 
 const LENDERS: u64 = 16;
 
@@ -87,6 +90,8 @@ impl PointEvaluator<'_> {
             point.push(value);
         }
         let mut evaluator = self.evaluator(&point, self.rules.point_units, Evidence::Ignored);
+        // With free counts of primes, each lender could take seconds.
+        evaluator.work().ranks = Some(RankAccount::default());
         // With the scale of its point, a far lender could take hours for a prefix.
         evaluator.read_tables(&self.tables, &[]);
         let trial = self.trial_of(evaluator, &point, &mut Vec::new())?;

@@ -28,6 +28,7 @@ pub(crate) enum SumsRead {
 #[derive(Debug)]
 pub(crate) struct PointTrial {
     pub(crate) value: Result<PointValue, Refusal>,
+    /// With the free work for counting primes, so it may exceed the budget.
     pub(crate) spent_units: u64,
     /// Whether every number was an integer of 128 bits.
     pub(crate) has_only_words: bool,
@@ -118,9 +119,10 @@ impl PointEvaluator<'_> {
             Err(EvalStop::Refused(refusal)) => Err(*refusal),
             Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
         };
+        let uncharged_units = evaluator.work().ranks.as_ref().map_or(0, |account| account.uncharged_units);
         Ok(PointTrial {
             value,
-            spent_units: evaluator.spent_units(),
+            spent_units: evaluator.spent_units() + uncharged_units,
             has_only_words: evaluator.has_only_words(),
             coverage: evaluator.coverage(),
             turns: evaluator.last_turns(),

@@ -125,8 +125,8 @@ impl Lowering<'_> {
 
     /// Applies a step that has or gives a number that is no integer.
     pub(super) fn apply(&mut self, step: &PostfixStep, mut operands: Vec<Number>) -> Option<Number> {
-        // Only `%` records an event.
-        if *step != PostfixStep::Binary(BinaryOperator::Modulo)
+        // `%` records an event, and a point pays for `prime_pi` by rules of its own.
+        if !matches!(step, PostfixStep::Binary(BinaryOperator::Modulo) | PostfixStep::Call(Function::PrimePi))
             && let Some(closed) = operands.iter().map(Number::as_closed).collect()
         {
             let (value, units) = self.closed_arithmetic.apply(step, closed)?;
