@@ -29,7 +29,7 @@ impl Scan {
     }
 }
 
-pub(crate) fn reducers(outermost: Vec<&Expression>) -> impl Iterator<Item = NamedHeader<'_>> {
+fn reducers(outermost: Vec<&Expression>) -> impl Iterator<Item = NamedHeader<'_>> {
     forms_outside_limits(outermost).filter_map(|form| match form {
         Form::Reduce { reducer, header, body } => Some(NamedHeader { form: reducer.name(), header, body }),
         _ => None,

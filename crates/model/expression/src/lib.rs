@@ -53,7 +53,6 @@ pub mod hints;
 mod history;
 mod inlining;
 mod integers;
-mod invariants;
 pub mod limits;
 mod parts;
 mod running;
@@ -123,7 +122,7 @@ pub fn needs_later_dialect(text: &str, dialect: Dialect) -> bool {
 }
 
 /// Parses a statement, and returns it as a scan if a plan cuts it into tasks from its text alone, unless it
-/// [is far](Scan::is_far).
+/// [is far](Scan::is_far). That is decided before any definition is inlined, so that a verifier need not inline.
 ///
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.

@@ -42,7 +42,7 @@ const ARGUMENTS: &[&str] =
     &["c", "c - 3", "1 // (c - 3)", "c / 2", "2^c", "g(c)", "if(c > 2, 1, 0)", "sum(k in 1..=c: k)"];
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(test_scale::cases(3000)))]
+    #![proptest_config(test_scale::property(3000))]
 
     /// Version 8 inlines nothing. The answers include their checksums.
     #[test]

@@ -192,7 +192,7 @@ fn checked_blocks(statement: &str) -> [ScannedBlock; 2] {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(test_scale::cases(1000)))]
+    #![proptest_config(test_scale::property(1000))]
 
     #[test]
     fn tables_of_integers_change_no_outcome(statement in statements(INTEGER_TERMS)) {
@@ -202,7 +202,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(test_scale::cases(300)))]
+    #![proptest_config(test_scale::property(300))]
 
     #[test]
     fn tables_of_other_numbers_change_no_answer(statement in statements(OTHER_TERMS)) {

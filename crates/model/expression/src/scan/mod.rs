@@ -7,6 +7,7 @@
 mod far;
 mod gate;
 mod integral;
+mod invariants;
 mod kernel;
 mod real_terms;
 mod running_sums;

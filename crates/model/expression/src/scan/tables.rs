@@ -12,6 +12,7 @@ use std::{
 use super::{
     Goal, Scan,
     integral::{NumberSet, SlotSets, is_real_function},
+    invariants::{evaluated_terms, largest_terms},
     literal,
     scopes::{SlotUses, body_scope},
     sharing::estimated_points,
@@ -20,8 +21,7 @@ use crate::{
     BinaryOperator, Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Reducer, Slot, Term,
     Values,
     folding::{fold, fold_constants},
-    headers::reducers,
-    invariants::{evaluated_terms, largest_terms},
+    parts::forms_outside_limits,
 };
 
 /// A longer statement, with its calls written out, has no tables.
@@ -235,9 +235,13 @@ impl TableRead<'_> {
             }
             (_, copy) => (None, [form.parts(), copy.map(Form::parts).unwrap_or_default()]),
         };
-        let [written, copied] = parts.map(|parts| reducers(parts).map(|named| named.header));
+        let [written, copied] = parts.map(|parts| forms_outside_limits(parts).filter_map(header_of));
         own.into_iter().chain(written.zip(copied)).collect()
     }
+}
+
+fn header_of(form: &Form) -> Option<&Header> {
+    if let Form::Reduce { header, .. } = form { Some(header) } else { None }
 }
 
 fn as_loop(steps: &[PostfixStep]) -> Option<&Form> {

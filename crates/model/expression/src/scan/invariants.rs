@@ -1,10 +1,8 @@
 //! Finds the terms of a loop that do not depend on its variables. An evaluator computes such a term where the loop first
 //! needs it, and keeps the value for the later turns. Counted work depends on this rule.
 
-use crate::{
-    BinaryOperator, DividendPart, Expression, Form, PostfixStep,
-    scan::scopes::{SlotUses, form_parts},
-};
+use super::scopes::{SlotUses, form_parts};
+use crate::{BinaryOperator, DividendPart, Expression, Form, PostfixStep};
 
 /// A longer loop, with its calls written out, is not examined.
 const STEPS_MAX: usize = 4096;
