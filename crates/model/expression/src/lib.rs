@@ -90,7 +90,7 @@ use self::{
     grammar::{check_variable, complete_expression, scope::NameScope},
     running::{run_in, run_without_hints, to_parse_result},
     scan::PlainStatement,
-    statement::{StatementParts, statement, written_statement},
+    statement::{StatementParts, written_statement},
 };
 use crate::limits::EXPRESSION_BYTES_MAX;
 
@@ -102,19 +102,20 @@ pub fn parse(text: &str) -> Result<Statement, ParseError> {
     parse_in(text, Dialect::default())
 }
 
-/// Parses a statement in `dialect`.
+/// Parses a statement in `dialect`. It inlines no definition, as [`parse_scan`] and [`ScanSource`] do.
 ///
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.
 pub fn parse_in(text: &str, dialect: Dialect) -> Result<Statement, ParseError> {
-    run_in(text, dialect, NameScope::default(), statement).map(StatementParts::joined)
+    run_in(text, dialect, NameScope::default(), written_statement).map(StatementParts::joined)
 }
 
 /// Returns whether `text` parses in the newest dialect, but not in `dialect`. For the basic dialect, it asks this of
 /// [`Dialect::Forms`].
 #[must_use]
 pub fn needs_later_dialect(text: &str, dialect: Dialect) -> bool {
-    let parses = |dialect| run_without_hints(text, dialect, NameScope::default(), statement).0.is_ok();
+    let parses =
+        |dialect| run_without_hints(text, dialect, NameScope::default(), written_statement).0.is_ok();
     dialect < Dialect::default()
         && text.len() <= EXPRESSION_BYTES_MAX
         && !parses(dialect)
@@ -163,7 +164,7 @@ pub fn parse_basic(text: &str) -> Result<Statement, ParseError> {
 pub fn is_expression(text: &str) -> bool {
     let skips_grammar = text.len() > EXPRESSION_BYTES_MAX || is_integer_expression(text);
     skips_grammar
-        || !run_without_hints(text, Dialect::default(), NameScope::default(), statement)
+        || !run_without_hints(text, Dialect::default(), NameScope::default(), written_statement)
             .0
             .is_err_and(|error| error.kind == ErrorKind::Syntax)
 }

@@ -475,7 +475,7 @@ impl<'s> Lowering<'s> {
 
     /// Returns the argument and the result of `is_prime` or `is_square`.
     fn test(&mut self, operation: Operation, steps: &[PostfixStep]) -> Option<(Bounded, Bounded)> {
-        let argument = self.word_term(steps)?;
+        let argument = self.sieved_argument(steps)?;
         let is_primality = operation == Operation::IsPrime;
         self.count_step(1)?;
         self.count_units(if is_primality {

@@ -15,7 +15,7 @@ use job::{
 };
 use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
 
-use crate::random_statements::whole_task;
+use crate::random_statements::{whole_task, whole_task_in};
 
 const RULES: AnswerRules = AnswerRules { agree_digits: 100, answers: Version::Fourth, work: 1 };
 /// Its sides agree, and nothing proves it.
@@ -298,7 +298,7 @@ fn a_point_does_not_depend_on_the_points_before_it() {
     let statement = "let c = sum(k in 2..=100: ln(k)): for n in 1..=10^6: floor(c * 10^if(n == 1, 200, 400)) > 0 and \
                      steps(x = if(n == 1, 0, 98000), x > 0, x - 1) >= 0";
     // In later versions, the second point would borrow from the first.
-    let task = ScanTask { last: 1, answers: Version::Eighth, ..whole_task(statement) };
+    let task = ScanTask { last: 1, ..whole_task_in(Version::Eighth, statement) };
     let alone = exact_block(&ScanTask { first: 1, ..task.clone() }).end;
     assert!(matches!(alone, Some(BlockEnd::Refused(..))));
     assert_eq!(exact_block(&task).end, alone);
@@ -315,7 +315,7 @@ fn loops_cost_what_the_contract_says() {
         ("sum(k in 1..=N: k) > 0", 5, TURN + 2 * STEP),
         ("all(k in 1..=N if k > 0: not k < 0 or k == 0)", 4, TURN + 8 * STEP),
         ("count(a in 1..=N, b in 1..a - a: b > 0) == 0", 6, 6 * STEP),
-        ("max(k in 1..=N: if(k > 0, let y = -k: y, 0)) < 0", 5, TURN + 9 * STEP),
+        ("max(k in 1..=N: if(k > 0, let y = -k * k: y + y, 0)) < 0", 5, TURN + 13 * STEP),
         ("all(k in 1..=N: 1e30 > k)", 4, TURN + 3 * STEP),
     ] {
         let turns = (RANGE_VALUE_WORK_UNITS_MAX - (steps + BOUND_STEPS) * STEP) / turn_units;

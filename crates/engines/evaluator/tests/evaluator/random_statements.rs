@@ -11,6 +11,10 @@ const EDGE_BITS: [u32; 10] = [16, 21, 31, 32, 42, 62, 63, 64, 126, 127];
 
 /// Returns a task of the whole statement, which must be a scan.
 pub(crate) fn whole_task(statement: &str) -> ScanTask {
+    whole_task_in(Version::NEWEST, statement)
+}
+
+pub(crate) fn whole_task_in(answers: Version, statement: &str) -> ScanTask {
     let mut task = ScanTask {
         agree_digits: 20,
         statement: statement.to_owned().into(),
@@ -18,7 +22,7 @@ pub(crate) fn whole_task(statement: &str) -> ScanTask {
         last: 0,
         work: 1,
         hits: 5,
-        answers: Version::NEWEST,
+        answers,
         requested: None,
         looks_on: false,
     };

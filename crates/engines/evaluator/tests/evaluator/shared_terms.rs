@@ -10,7 +10,10 @@ use job::{
 };
 use proptest::{prelude::*, sample::select};
 
-use crate::{random_statements::whole_task, shared_lines::evaluate};
+use crate::{
+    random_statements::{whole_task, whole_task_in},
+    shared_lines::evaluate,
+};
 
 fn blocks_with(task: &ScanTask, cache: &Arc<ScanCache>) -> Vec<ScannedBlock> {
     let control = Control::default();
@@ -60,6 +63,7 @@ fn points_share_constants_and_functions() {
             2000,
         ),
         ("find n in 1..=100: all(k in 1..=10^4: k < count(j in 1..=10^5: j % n == 0))", 9),
+        ("find n in 1..=3: first(m in 1..: count(k in 1..=m: k % n == 0) == 10^4) == n * 10^4", 3),
     ]);
 }
 
@@ -177,11 +181,7 @@ fn checked_blocks(statement: &str) -> [ScannedBlock; 2] {
     let block = whole_block(&task);
     assert_eq!(scan::scan_block_exactly(&task, task.first..=task.last, 0, &control).unwrap(), block);
     scan::compare_every_point(&task, &Control::default()).unwrap();
-    let mut written = whole_task(statement);
-    written.answers = Version::Eighth;
-    if let Some(part) = &mut written.requested {
-        part.request = part.request.request().clone().into();
-    }
+    let written = whole_task_in(Version::Eighth, statement);
     [block, whole_block(&written)].map(|mut block| {
         // The versions word some refusals differently.
         if let Some(BlockEnd::Refused(_, refusal)) = &mut block.end {

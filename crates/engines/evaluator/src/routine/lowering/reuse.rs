@@ -118,6 +118,19 @@ impl Lowering<'_> {
         })
     }
 
+    /// Lowers the argument of a test. A sieve computes its coefficients itself, so they come from no table if that is
+    /// possible.
+    pub(super) fn sieved_argument(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
+        let has_form = steps.iter().any(|step| matches!(step, PostfixStep::Form(_)));
+        if self.reads.is_empty() || self.is_in_loop || has_form {
+            return self.word_term(steps);
+        }
+        let reads = std::mem::take(&mut self.reads);
+        let written = self.attempt(|lowering| lowering.word_term(steps));
+        self.reads = reads;
+        written.or_else(|| self.word_term(steps))
+    }
+
     /// Appends the code of `lower`, unless that fails.
     fn attempt<T>(&mut self, lower: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         let slots = self.slots.clone();
