@@ -104,6 +104,16 @@ impl Subject {
         result
     }
 
+    /// Returns the value that a routine has read for the running sum with this index.
+    fn input(&self, sum: usize, input: i128) -> Value {
+        if !self.scan.is_enclosed_sum(sum) {
+            return Value::of(input);
+        }
+        let ball = ball_of(input.into());
+        let interval = ball.to_interval();
+        interval.low.to_rational().filter(|_| ball.is_exact()).map_or_else(|| interval.into(), Value::from)
+    }
+
     fn compare_seen(
         &self,
         runs: &[PointRun],
@@ -114,15 +124,15 @@ impl Subject {
         let (run, offset) = locate(runs, seen.index);
         let sums_at = |back: u32| SumsAt {
             point: [run.outer.as_slice(), &[run.first + i128::from(offset - back)]].concat(),
-            sums: inputs.iter().map(|column| Ok(Value::of(column[(seen.index - back) as usize]))).collect(),
+            sums: (0..)
+                .zip(inputs)
+                .map(|(sum, column)| Ok(self.input(sum, column[(seen.index - back) as usize])))
+                .collect(),
         };
         let at = sums_at(0);
         let earlier = (offset > 0 && !inputs.is_empty()).then(|| sums_at(1));
         let contribution = match seen.term {
-            Some(bits) if seen.is_ball => {
-                let ball = Ball::from_limbs(bits.to_i64_wrapping(), (bits >> 64_u32).to_i64_wrapping());
-                Contribution::Term(ball.to_interval().into())
-            }
+            Some(bits) if seen.is_ball => Contribution::Term(ball_of(bits).to_interval().into()),
             Some(term) => Contribution::Term(term.into()),
             None if seen.is_hit => Contribution::Hit,
             None => Contribution::Nothing,
@@ -130,7 +140,8 @@ impl Subject {
         let fast = FastPoint {
             point: &at.point,
             contribution,
-            checksum: Some(seen.checksum),
+            // A ball is too wide for the reference to find the checksum.
+            checksum: (!self.scan.has_enclosed_sums()).then_some(seen.checksum),
             covers_filter: true,
             is_evident: true,
             carried: at.sums.clone(),
@@ -142,6 +153,10 @@ impl Subject {
         });
         self.report(&at.point, Some(ComparedRun { first: run.first, length: run.length }), contrast)
     }
+}
+
+fn ball_of(bits: rug::Integer) -> Ball {
+    Ball::from_limbs(bits.to_i64_wrapping(), (bits >> 64_u32).to_i64_wrapping())
 }
 
 /// Draws ascending indices of points to watch.

@@ -13,6 +13,9 @@ use crate::ball::INTEGER_BITS;
 /// A longer factorial takes so long that a routine gains nothing, and a block of them would delay a cancellation.
 pub const FACTORIAL_ARGUMENT_MAX: u32 = 1 << 16;
 
+/// The most bits of a running sum that a routine gets as a ball.
+pub const INPUT_BITS_MAX: u64 = 1 << 17;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Routine {
     /// The first registers hold the point, and are never written.

@@ -214,7 +214,12 @@ impl<'s> Lowering<'s> {
         let wide = RegisterWidth::I128.bounds();
         let inputs: Vec<_> = (0..source.inputs).map(|_| self.builder.new_register(wide.clone())).collect();
         let mut point = |lowering: &mut Self| {
-            for input in &inputs {
+            for (index, input) in inputs.iter().enumerate() {
+                if source.scan.is_enclosed_sum(index) {
+                    let sum = lowering.enclosed_sum(Bounded::register(*input, wide.clone(), false))?;
+                    lowering.slots.push(Some(sum));
+                    continue;
+                }
                 let guessed_width = lowering.builder.guessed_width;
                 lowering.builder.has_guess = true;
                 let value = Bounded::register(*input, wide.clone(), true);

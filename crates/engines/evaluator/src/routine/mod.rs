@@ -19,8 +19,8 @@ mod polynomial;
 pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
     code::{
-        BallOperation, FACTORIAL_ARGUMENT_MAX, Instruction, Operand, Operation, Register, Routine,
-        RoutineGate,
+        BallOperation, FACTORIAL_ARGUMENT_MAX, INPUT_BITS_MAX, Instruction, Operand, Operation, Register,
+        Routine, RoutineGate,
     },
     linear::{LinearArgument, Progression, SievedCall},
     points::{PointRun, PointTotals},

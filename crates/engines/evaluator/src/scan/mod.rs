@@ -3,6 +3,7 @@
 
 mod accelerator;
 mod chunk;
+mod enclosed_sums;
 mod history;
 mod lazy_sums;
 mod look_on;

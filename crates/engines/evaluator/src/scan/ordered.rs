@@ -2,6 +2,7 @@
 //!
 //! - With integer running sums of the last variable, routines give a column of each sum, and evaluate the points. They
 //!   do so only where points read the sums.
+//! - [Enclosed sums](Scan::has_enclosed_sums) get columns too, but exact arithmetic adds them up.
 //! - Elsewhere a routine settles the points that read no running sum, and exact arithmetic the others, in order.
 //! - With carried sums that have no columns, with a `with`, or with fractions, a routine evaluates the filter alone, and
 //!   exact arithmetic the points that pass it: in order if the scan has such values, and else on all threads. The
@@ -25,6 +26,7 @@ use rug::Rational;
 use super::{
     accelerator::BatchShape,
     chunk::{ChunkScanner, PointCursor, first_points, points_in},
+    enclosed_sums::{RowSums, SumStretch},
     lazy_sums::{LazySums, SumSources, too_many_terms},
     part::ScanPart,
     plain_sums::PlainSums,
@@ -121,7 +123,8 @@ fn has_columns(scan: &Scan) -> bool {
     let is_last = |variable| variable + 1 == scan.header.variables.len();
     let has_fitting_sums =
         scan.running.as_ref().is_some_and(|running| running.has_integer_terms() && is_last(running.variable));
-    has_fitting_sums && (!scan.has_fractions || scan.seeks_real_record()) && scan.goal != Goal::Product
+    let has_routine = (!scan.has_fractions || scan.seeks_real_record()) && scan.goal != Goal::Product;
+    (has_fitting_sums && has_routine) || scan.has_enclosed_sums()
 }
 
 impl<'s> OrderedScanner<'s> {
@@ -335,7 +338,7 @@ impl<'s> OrderedScanner<'s> {
             chunks.par_iter().inspect(note_helpers()).map(|runs| self.stage.passing(runs, untested));
         for (runs, passing) in chunks.iter().zip(passing.collect::<Result<Vec<_>, _>>()?) {
             if state.part.end.is_none() {
-                self.add_in_order(runs, passing, untested, state)?;
+                self.add_in_order(runs, passing, untested, None, state)?;
             }
         }
         Ok(())
@@ -376,10 +379,13 @@ impl<'s> OrderedScanner<'s> {
         Ok(true)
     }
 
-    /// Adds consecutive runs of one row. Returns false, and adds nothing, unless their running sums are words. It
-    /// does so too at a refusal that plain sums may avoid.
+    /// Adds consecutive runs of one row. Returns false, and adds nothing, unless their running sums are words or
+    /// enclosed. It does so too at a refusal that plain sums may avoid.
     fn add_columns(&self, row: &[PointRun], state: &mut OrderedState<'_>) -> Result<bool, Cancelled> {
         let before = state.sums.values_at(self.sources(), &row[0].outer, row[0].first.saturating_sub(1))?;
+        if self.scan.has_enclosed_sums() {
+            return self.add_enclosed_columns(row, before, state).map(|()| true);
+        }
         let word = |sum: &Carried| if let Ok(FixedValue::Word(word)) = sum { Some(*word) } else { None };
         let Some(mut sums) = before.iter().map(word).collect::<Option<Vec<i128>>>() else {
             return Ok(false);
@@ -434,12 +440,50 @@ impl<'s> OrderedScanner<'s> {
         Ok(true)
     }
 
+    /// `before` has the sums before the row.
+    fn add_enclosed_columns(
+        &self,
+        row: &[PointRun],
+        before: Vec<Carried>,
+        state: &mut OrderedState<'_>,
+    ) -> Result<(), Cancelled> {
+        let PointRun { outer, first, .. } = &row[0];
+        let mut sums =
+            RowSums::new(&self.sums, before, outer, *first..=first + i128::from(points_in(row) - 1))?;
+        while state.part.end.is_none()
+            && let Some(stretch) = sums.next_stretch()
+        {
+            self.stage.whole.rules.control.check()?;
+            let runs = std::slice::from_ref(&stretch.run);
+            let passing = self.passing(runs, Untested::Filter, Some(&stretch), state)?;
+            self.add_in_order(runs, passing, Untested::Filter, Some(&stretch), state)?;
+            state.sums = stretch.sums_at(stretch.run.length - 1);
+        }
+        Ok(())
+    }
+
+    /// Returns the points that are left for exact arithmetic. `runs` are the first points of `stretch`, if there is one.
+    fn passing(
+        &self,
+        runs: &[PointRun],
+        untested: Untested,
+        stretch: Option<&SumStretch>,
+        state: &OrderedState<'_>,
+    ) -> Result<PassingPoints, Cancelled> {
+        let Some(columns) = stretch.and_then(|stretch| stretch.columns.as_ref()) else {
+            return self.stage.passing(runs, untested);
+        };
+        let inputs: Vec<_> = columns.iter().map(Vec::as_slice).collect();
+        self.stage.whole.unsettled(runs, &inputs, state.listed_max.saturating_sub(state.part.listed.len()))
+    }
+
     /// Evaluates the points that pass the filter one after the other, with the values that the scan carries.
     fn add_in_order(
         &self,
         runs: &[PointRun],
         passing: PassingPoints,
         untested: Untested,
+        stretch: Option<&SumStretch>,
         state: &mut OrderedState<'_>,
     ) -> Result<(), Cancelled> {
         let goal = self.scan.goal;
@@ -461,12 +505,15 @@ impl<'s> OrderedScanner<'s> {
             while let Some((index, open)) = points.next_if(|(index, _)| *index < end) {
                 list_hits_before(index, &mut cursor, state);
                 let point = cursor.at(index);
+                if let Some(stretch) = stretch {
+                    state.sums = stretch.sums_at(index);
+                }
                 let result = self.evaluate(point, open, run, state);
                 if let Some(term) = state.part.add_point(goal, point, result, state.listed_max)? {
                     terms.add(term);
                 }
                 if state.part.end.is_some() {
-                    totals = self.stage.totals_before(runs, index, untested)?;
+                    totals = self.passing(&first_points(runs, index), untested, stretch, state)?.totals;
                     break 'runs;
                 }
             }

@@ -9,10 +9,7 @@ use arithmetic::control::{Cancelled, Control};
 use expression::{Scan, TableKind};
 use job::expressions::Coverage;
 
-use super::{
-    chunk::{PointCursor, first_points},
-    tiers::RoutineTiers,
-};
+use super::{chunk::PointCursor, tiers::RoutineTiers};
 use crate::{
     comparison::ComparedEvaluator,
     expression::{
@@ -143,7 +140,17 @@ impl<'s> Stage<'s> {
         let zeros = vec![0; runs.iter().map(|run| run.length as usize).sum()];
         let inputs =
             vec![zeros.as_slice(); self.scan.running.as_ref().map_or(0, |running| running.sums.len())];
-        let settled = self.tiers(runs).settle(runs, &inputs, hits_wanted, &self.evaluator)?;
+        self.unsettled(runs, &inputs, hits_wanted)
+    }
+
+    /// Settles what routines can. `inputs` has a column for each running sum.
+    pub(super) fn unsettled(
+        &self,
+        runs: &[PointRun],
+        inputs: &[&[i128]],
+        hits_wanted: usize,
+    ) -> Result<PassingPoints, Cancelled> {
+        let settled = self.tiers(runs).settle(runs, inputs, hits_wanted, &self.evaluator)?;
         let points = settled.set_aside.into_iter().map(|index| (index, Untested::Filter)).collect();
         Ok(PassingPoints { points, totals: settled.totals, first_hits: settled.first_hits })
     }
@@ -198,16 +205,6 @@ impl<'s> FilteredStage<'s> {
             if has_nothing && self.whole.scan.has_fractions { Untested::Nothing } else { untested };
         let points = (0..runs.iter().map(|run| run.length).sum()).map(|index| (index, untested)).collect();
         Ok(PassingPoints { points, ..PassingPoints::default() })
-    }
-
-    /// Returns the totals of [`Self::passing`] for a chunk whose point `end` has ended the scan.
-    pub(super) fn totals_before(
-        &self,
-        runs: &[PointRun],
-        end: u32,
-        untested: Untested,
-    ) -> Result<PointTotals, Cancelled> {
-        Ok(self.passing(&first_points(runs, end), untested)?.totals)
     }
 }
 

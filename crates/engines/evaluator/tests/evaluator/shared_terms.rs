@@ -12,7 +12,7 @@ use proptest::{prelude::*, sample::select};
 
 use crate::{
     random_statements::{whole_task, whole_task_in},
-    shared_lines::evaluate,
+    shared_lines::{Cluster, evaluate, request},
 };
 
 fn blocks_with(task: &ScanTask, cache: &Arc<ScanCache>) -> Vec<ScannedBlock> {
@@ -203,6 +203,31 @@ proptest! {
 
 proptest! {
     #![proptest_config(test_scale::property(300))]
+
+    #[test]
+    fn enclosed_running_sums_change_no_answer(
+        term in select(&["1/k", "k/2", "ln(k)", "sqrt(k)", "(-1)^k/k", "1/(k*(k + 1))", "1/(k - 30)", "exp(k^2)"][..]),
+        filter in select(&["", " if is_prime(k)", " if is_square(k)"][..]),
+        start in select(&["for n in 1..=60", "find n in 1..=60", "find n in 20..=90 if is_prime(n)", "find a in 1..=3, n in a..=40"][..]),
+        body in select(&[
+            "s(n) < 3",
+            "s(n) == 1 - 1/(n + 1)",
+            "floor(s(n)) % 2 == 0",
+            "n % 7 != 0 or s(n) - s(n - 1) > 1/50",
+            "abs(s(n) - ln(n)) < sum(k in 1..=n: k % 2)",
+            "s(n) < 5 or denominator(s(n)) % 2 == 0",
+            "let x = s(n): n > 3 or x * x > 1",
+        ][..]),
+    ) {
+        let statement = format!("let s(m) = sum(k in 1..=m{filter}: {term}): {start}: {body}");
+        let running = request(&statement);
+        let blocks = Cluster { task_positions: 64, is_thorough: true }.blocks(&statement, &running);
+        let plain = whole_block(&ScanTask { hits: 1000, agree_digits: 30, ..whole_task_in(Version::Eighth, &statement) });
+        let listed: Vec<_> = blocks.iter().flat_map(|block| block.listed.clone()).collect();
+        if !matches!(plain.end, Some(BlockEnd::Refused(..))) {
+            prop_assert_eq!((listed, &blocks.last().unwrap().end), (plain.listed, &plain.end));
+        }
+    }
 
     #[test]
     fn tables_of_other_numbers_change_no_answer(statement in statements(OTHER_TERMS)) {

@@ -60,7 +60,31 @@ impl Scan {
         }
         let constants = SlotSets::in_dialect(&self.constants, self.dialect).0;
         let parts = self.header.filter.iter().chain([&self.body]).collect();
-        self.seeks_real_record() || self.has_real_constant() || has_real_step(parts, &constants)
+        self.seeks_real_record()
+            || self.has_enclosed_sums()
+            || self.has_real_constant()
+            || has_real_step(parts, &constants)
+    }
+
+    /// Returns whether it has a running sum that may be no integer, and routines read such sums as real terms.
+    #[must_use]
+    pub fn has_enclosed_sums(&self) -> bool {
+        let is_enclosed = |running: &RunningSums| {
+            running.is_carried
+                && !running.has_integer_terms()
+                && running.variable + 1 == self.header.variables.len()
+        };
+        self.dialect.has_general_rewrites()
+            && !self.has_fractions
+            && self.goal != Goal::Product
+            && self.running.as_ref().is_some_and(is_enclosed)
+    }
+
+    /// Returns whether routines read the running sum with this index as a real term.
+    #[must_use]
+    pub fn is_enclosed_sum(&self, index: usize) -> bool {
+        self.has_enclosed_sums()
+            && self.running.as_ref().is_some_and(|running| running.sums[index].terms.has_fractions)
     }
 
     /// Returns whether it is a `min` or a `max` of terms that may be no integers, which routines can compare.

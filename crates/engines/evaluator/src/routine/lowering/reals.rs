@@ -17,7 +17,7 @@ use crate::{
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
-        code::BallOperation as B,
+        code::{BallOperation as B, INPUT_BITS_MAX},
     },
     words,
 };
@@ -46,6 +46,12 @@ impl Lowering<'_> {
     /// Returns the size up to which a routine follows an exact power, sum or product.
     pub(super) fn exact_bits_max(&self) -> u64 {
         (self.point_units / UNITS_PER_EXACT_BIT).min(EXACT_SIZE_BITS_MAX / 8)
+    }
+
+    /// Returns a running sum, of which the routine does not know whether it is exact.
+    pub(super) fn enclosed_sum(&mut self, ball: Bounded) -> Option<Number> {
+        let real = Real::rational(ball, ExactSize { numerator: INPUT_BITS_MAX, denominator: INPUT_BITS_MAX });
+        self.bound(Number::Real(Real { is_rational: false, ..real }))
     }
 
     pub(super) fn real(&mut self, number: Number) -> Option<Real> {
