@@ -10,7 +10,8 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use crate::{
-    BinaryOperator, Expression, Form, Header, KernelObstacle, LogicFormula, PostfixStep, Scan, Term,
+    BinaryOperator, Expression, Form, Function, Header, KernelObstacle, LogicFormula, PostfixStep, Scan,
+    Term,
     dividend::has_growth,
     scan::scopes::{body_scope, form_parts, header_parts},
 };
@@ -111,6 +112,7 @@ impl Inliner {
         let parts = body.written_out([], BODY_STEPS_MAX)?;
         let binds_nothing = |form: &Form| matches!(form, Form::If { .. } | Form::Remainder { .. });
         parts.iter().flat_map(|part| part.forms()).all(binds_nothing).then_some(())?;
+        (!is_worth_a_table(body, arguments)).then_some(())?;
         let mut steps = self.written_steps + parts.iter().map(|part| part.steps.len()).sum::<usize>();
         for (slot, argument) in (first_slot..).zip(arguments) {
             let uses = parts.iter().flat_map(|part| &part.steps).filter(|step| reads(step, slot)).count();
@@ -126,6 +128,17 @@ impl Inliner {
     }
 }
 
+/// Returns whether the call is like `c(n - k)` for a formula with a binomial coefficient. Written out, it would no longer be
+/// a function of one integer.
+fn is_worth_a_table(body: &Expression, arguments: &[Expression]) -> bool {
+    matches!(arguments, [argument] if variable_count(argument) > 1)
+        && body.steps.contains(&PostfixStep::Call(Function::Binomial))
+}
+
+fn variable_count(term: &Expression) -> usize {
+    term.steps.iter().filter(|step| matches!(step, PostfixStep::Variable(_))).count()
+}
+
 fn reads(step: &PostfixStep, slot: usize) -> bool {
     matches!(step, PostfixStep::Variable(read) if read.0 as usize == slot)
 }
@@ -133,13 +146,12 @@ fn reads(step: &PostfixStep, slot: usize) -> bool {
 /// Returns whether the term takes about as long as a copy of its variables.
 fn is_cheap(term: &Expression) -> bool {
     use BinaryOperator as B;
-    let variables = term.steps.iter().filter(|step| matches!(step, PostfixStep::Variable(_))).count();
     let is_linear = |step: &PostfixStep| match step {
         PostfixStep::Integer(_)
         | PostfixStep::Variable(_)
         | PostfixStep::Negate
         | PostfixStep::Binary(B::Add | B::Subtract) => true,
-        PostfixStep::Binary(B::Multiply | B::Divide | B::FloorDivide) => variables <= 1,
+        PostfixStep::Binary(B::Multiply | B::Divide | B::FloorDivide) => variable_count(term) <= 1,
         _ => false,
     };
     term.steps.len() <= REPEATED_STEPS_MAX && term.steps.iter().all(is_linear)

@@ -142,6 +142,11 @@ impl Ball {
         i128::from(self.radius.to_bits().cast_signed()) << 64 | i128::from(self.middle.to_bits())
     }
 
+    #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
+    pub fn from_bits(bits: i128) -> Self {
+        Self::from_limbs(bits as i64, (bits >> 64) as i64)
+    }
+
     /// Reads the two limbs of such a register.
     #[inline(always)]
     pub fn from_limbs(low: i64, high: i64) -> Self {

@@ -109,7 +109,7 @@ impl Subject {
         if !self.scan.is_enclosed_sum(sum) {
             return Value::of(input);
         }
-        let ball = ball_of(input.into());
+        let ball = Ball::from_bits(input);
         let interval = ball.to_interval();
         interval.low.to_rational().filter(|_| ball.is_exact()).map_or_else(|| interval.into(), Value::from)
     }
@@ -132,7 +132,9 @@ impl Subject {
         let at = sums_at(0);
         let earlier = (offset > 0 && !inputs.is_empty()).then(|| sums_at(1));
         let contribution = match seen.term {
-            Some(bits) if seen.is_ball => Contribution::Term(ball_of(bits).to_interval().into()),
+            Some(bits) if seen.is_ball => {
+                Contribution::Term(Ball::from_bits(bits.to_i128_wrapping()).to_interval().into())
+            }
             Some(term) => Contribution::Term(term.into()),
             None if seen.is_hit => Contribution::Hit,
             None => Contribution::Nothing,
@@ -153,10 +155,6 @@ impl Subject {
         });
         self.report(&at.point, Some(ComparedRun { first: run.first, length: run.length }), contrast)
     }
-}
-
-fn ball_of(bits: rug::Integer) -> Ball {
-    Ball::from_limbs(bits.to_i64_wrapping(), (bits >> 64_u32).to_i64_wrapping())
 }
 
 /// Draws ascending indices of points to watch.

@@ -32,6 +32,9 @@ pub enum EntryPart {
     },
 }
 
+/// A range that begins far out has at most this scale, until it has passed as many values.
+const FIRST_SCALE_MAX: u64 = 1 << 22;
+
 /// Computes the pages of one table, or finds them in the worker's memo.
 pub(crate) trait TableSource: Debug + Send + Sync {
     fn table(&self) -> &Table;
@@ -46,6 +49,8 @@ pub(crate) struct TaskTables<'s> {
     pub(crate) sources: Vec<Arc<dyn TableSource + 's>>,
     /// The number of the statement's positions. It is 0 for the terms of a table.
     pub(crate) positions: u64,
+    /// The [`magnitude`] of its first point.
+    pub(crate) start: u64,
     /// The kind of table whose terms the scan has.
     pub(crate) own: Option<TableKind>,
 }
@@ -242,10 +247,11 @@ impl<'s> ScanTables<'s> {
         Self { reads, bindings, task }
     }
 
-    /// Returns a measure of how many points share the prefixes that `point` reads.
+    /// Returns a measure of how many points share the prefixes that `point` reads. It grows with its magnitude.
     pub(crate) fn scale(&self, point: impl IntoIterator<Item = i128>) -> u64 {
-        let largest = point.into_iter().map(i128::unsigned_abs).max().unwrap_or(0);
-        u64::try_from(largest).unwrap_or(u64::MAX).min(self.task.positions)
+        let magnitude = magnitude(point);
+        let passed = magnitude.saturating_sub(self.task.start);
+        magnitude.min(self.task.positions).min(passed.max(FIRST_SCALE_MAX))
     }
 
     /// Returns a page of the read with this number. `index` is below 2^63.
@@ -285,6 +291,12 @@ impl<'s> ScanTables<'s> {
         let events = self.bindings[read].events.iter().filter(|(event, _)| of_entry.has(*event));
         Coverage(events.fold(0, |bits, (_, event)| bits | event.0))
     }
+}
+
+/// Returns the largest absolute value of a point's variables, or `u64::MAX` if that is less.
+pub(crate) fn magnitude(point: impl IntoIterator<Item = i128>) -> u64 {
+    let largest = point.into_iter().map(i128::unsigned_abs).max().unwrap_or(0);
+    u64::try_from(largest).unwrap_or(u64::MAX)
 }
 
 /// Returns `None` if the scan records an event that the table does not.

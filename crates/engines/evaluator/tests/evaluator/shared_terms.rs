@@ -39,6 +39,7 @@ fn points_share_the_prefixes_of_every_reducer() {
         ("find n in 2..=10^6: divisor_count(n) > max(k in 1..n: divisor_count(k))", 37),
         ("find n in 2..=10^5: sigma(n)/n > max(k in 1..n: sigma(k)/k)", 23),
         ("find n in 2..=10^5: totient(n)/n < min(k in 1..n: totient(k)/k)", 6),
+        ("find n in 9..=10^5: max(k in 1..=n: min(sqrt(k), 3)) == 3", 99_992),
         ("find n in 1..=10^6: sum(k in 1..=2*n: k) == n*(2*n + 1)", 1_000_000),
         ("find n in 1..=10^6: count(k in 1..=10^6 - n: is_square(k)) == isqrt(10^6 - n)", 1_000_000),
         ("find n in 1..=10^5: product(k in 1..=n: 1 + 1/k) == n + 1", 100_000),
@@ -64,6 +65,12 @@ fn points_share_constants_and_functions() {
         ),
         ("find n in 1..=100: all(k in 1..=10^4: k < count(j in 1..=10^5: j % n == 0))", 9),
         ("find n in 1..=3: first(m in 1..: count(k in 1..=m: k % n == 0) == 10^4) == n * 10^4", 3),
+        ("find n in 2900..=3000: n * partitions(n) == sum(k in 1..=n: sigma(k) * partitions(n - k))", 101),
+        ("find n in 2..=200: sum(k in 0..n: binomial(n, k) * bernoulli(k)) == 0", 199),
+        (
+            "let c(m) = binomial(2*m, m)/(m + 1): find n in 0..=300: sum(k in 0..=n: c(k) * c(n - k)) == c(n + 1)",
+            301,
+        ),
     ]);
 }
 
@@ -81,6 +88,9 @@ fn a_term_that_leaves_its_loop_stays_lazy() {
     assert_hits(&[
         ("find n in 1..=10^4: n > 0 or iterate(x = 1, x > 0, x + 1) > 0", 10_000),
         ("find n in 1..=99: max(k in 1..=n: 100 // (100 - k)) > 1", 50),
+        ("find n in 1..=200: first(k in 2..=n + 1000: steps(x = k, x != 2, x + 1) == 0) == n", 1),
+        ("find n in 1..=200: max(k in 1..=n: steps(x = k, x != 200, x + 1)) == n", 1),
+        ("let f(m) = first(k in 1..: powmod(2, k, m) == 1): find n in 1..=500: f(2*n + 1) == f(2*n + 3)", 6),
     ]);
 }
 
@@ -98,6 +108,12 @@ fn a_prefix_that_no_points_pay_for_is_refused() {
             "{end:?}"
         );
     }
+}
+
+#[test]
+fn the_first_point_of_a_range_far_out_pays_for_no_long_prefix() {
+    let task = whole_task("find n in 10^12..=10^13: max(k in 1..=n: k % 7) == 6");
+    assert!(matches!(whole_block(&ScanTask { last: 9, ..task }).end, Some(BlockEnd::Refused(..))));
 }
 
 /// The prefixes take several times the memory of the smallest memo, and are read downwards.
@@ -125,6 +141,7 @@ fn outcomes_depend_on_neither_the_memo_nor_the_threads() {
 const INTEGER_TERMS: &[&str] = &[
     "k",
     "k * c",
+    "binomial(2 * k, k) % 5 + partitions(m - k)",
     "(k * k + m) % 11 - 5",
     "k * 2^61",
     "(-2)^127",

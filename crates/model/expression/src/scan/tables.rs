@@ -18,10 +18,11 @@ use super::{
     sharing::estimated_points,
 };
 use crate::{
-    BinaryOperator, Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Reducer, Slot, Term,
-    Values,
+    BinaryOperator, Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer,
+    Slot, Term, Values,
     folding::{fold, fold_constants},
     parts::forms_outside_limits,
+    split_last_operand,
 };
 
 /// A longer statement, with its calls written out, has no tables.
@@ -43,7 +44,7 @@ pub struct Table {
 pub enum TableKind {
     /// One entry, at the index 0.
     Constant,
-    /// A loop as a function of one integer.
+    /// A loop, or a costly formula, as a function of one integer.
     Function,
     /// A reducer over each prefix of its range. The index is the number of values, and the key ends with the first value.
     /// The last variable of the terms is that of the reducer, and the condition of an `all` is negated.
@@ -53,12 +54,12 @@ pub enum TableKind {
 /// A term of a scan whose value a table has.
 #[derive(Debug, Clone)]
 pub struct TableRead<'s> {
-    /// One loop, or steps without a form.
+    /// One loop, a term without a form, or a [call](TableRead::is_call).
     pub steps: &'s [PostfixStep],
     pub table: Table,
     /// The slot for each number of the key. A number without a slot is 0.
     pub key: Vec<Option<Slot>>,
-    /// The argument of a [`TableKind::Function`].
+    /// The argument of a [`TableKind::Function`], unless that is the operand of a call.
     pub argument: Option<Slot>,
 }
 
@@ -124,6 +125,8 @@ impl Scan {
                 reads.extend(maker.prefixes(steps).filter(|read| read.table.has_short_values()));
             } else {
                 reads.extend(maker.constant_terms(steps));
+                reads.extend(maker.formulas(steps));
+                reads.extend(maker.calls(steps));
                 reads.extend(steps.chunks(1).filter_map(|step| maker.of_loop(step)));
             }
         }
@@ -165,6 +168,12 @@ impl Scan {
 }
 
 impl Table {
+    /// Returns whether the table has the values of a loop.
+    #[must_use]
+    pub fn is_of_loop(&self) -> bool {
+        self.terms.tabulated_term(self.kind).is_none_or(|term| as_loop(term.steps()).is_some())
+    }
+
     /// Returns whether both have the same entries, and number their headers alike.
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
@@ -208,6 +217,12 @@ impl TableRead<'_> {
     #[must_use]
     pub fn as_loop(&self) -> Option<&Form> {
         as_loop(self.steps)
+    }
+
+    /// Returns whether it is only the call of a function, without the steps of its argument.
+    #[must_use]
+    pub fn is_call(&self) -> bool {
+        matches!(self.steps, [PostfixStep::Call(_)])
     }
 
     /// Returns the range of a reducer that reads its prefixes, as [`Values::range`] does.
@@ -318,6 +333,23 @@ impl<'s> TableSearch<'s> {
     }
 }
 
+/// Returns whether the step is no form, and mostly keeps exact values exact.
+fn is_exact(step: &PostfixStep) -> bool {
+    match step {
+        PostfixStep::Call(function) => !is_real_function(*function),
+        PostfixStep::Constant(_) | PostfixStep::Form(_) => false,
+        _ => true,
+    }
+}
+
+/// Returns whether the term calls a function whose values soon have thousands of bits.
+fn has_long_call(term: &[PostfixStep]) -> bool {
+    term.windows(2).any(|pair| match pair {
+        [PostfixStep::Integer(_), _] => false,
+        _ => matches!(pair[1], PostfixStep::Call(Function::Binomial | Function::Factorial | Function::Fib)),
+    })
+}
+
 fn may_repeat_values(step: &PostfixStep) -> bool {
     use BinaryOperator as B;
     matches!(
@@ -342,9 +374,7 @@ impl ReadMaker<'_> {
     fn constant_terms<'s>(&mut self, steps: &'s [PostfixStep]) -> Vec<TableRead<'s>> {
         let terms = largest_terms(steps, |step| match step {
             PostfixStep::Variable(slot) => self.context.slots[slot.0 as usize] <= Change::WithRow,
-            PostfixStep::Call(function) => !is_real_function(*function),
-            PostfixStep::Constant(_) | PostfixStep::Form(_) => false,
-            _ => true,
+            _ => is_exact(step),
         });
         let is_costly = |term: &&[PostfixStep]| {
             let has_variable_power = term.windows(2).any(|pair| match pair {
@@ -355,6 +385,48 @@ impl ReadMaker<'_> {
                 && fold(&Expression::of_term(term.to_vec()), &[]).is_err()
         };
         terms.into_iter().filter(is_costly).map(|term| self.whole(term, None)).collect()
+    }
+
+    /// Returns the reads of exact terms of one recurring variable with long values, such as `binomial(2*k, k)`.
+    fn formulas<'s>(&mut self, steps: &'s [PostfixStep]) -> Vec<TableRead<'s>> {
+        let slots = &self.context.slots;
+        let mut reads = Vec::new();
+        for argument in self.used_slots(steps).into_iter().filter(|slot| slots[*slot] == Change::Recurring) {
+            let terms = largest_terms(steps, |step| match step {
+                PostfixStep::Variable(slot) => {
+                    slot.0 as usize == argument || slots[slot.0 as usize] == Change::Never
+                }
+                _ => is_exact(step),
+            });
+            for term in terms {
+                if has_long_call(term) && term.contains(&PostfixStep::Variable(to_slot(argument))) {
+                    reads.push(self.whole(term, Some(argument)));
+                }
+            }
+        }
+        reads
+    }
+
+    /// Returns the reads of the costliest functions of one integer, at any argument that recurs.
+    fn calls<'s>(&mut self, steps: &'s [PostfixStep]) -> Vec<TableRead<'s>> {
+        let mut reads = Vec::new();
+        for (index, step) in steps.iter().enumerate() {
+            if matches!(step, PostfixStep::Call(Function::Partitions | Function::Bernoulli))
+                && self.context.change_of(&self.used_slots(split_last_operand(&steps[..index]).1))
+                    == Change::Recurring
+            {
+                let alone = Context { slots: vec![Change::Recurring], constants: 0 };
+                let mut maker = ReadMaker { scan: self.scan, context: &alone, uses: self.uses };
+                let table = maker.whole(&[PostfixStep::Variable(Slot(0)), step.clone()], Some(0)).table;
+                reads.push(TableRead {
+                    steps: &steps[index..=index],
+                    table,
+                    key: Vec::new(),
+                    argument: None,
+                });
+            }
+        }
+        reads
     }
 
     fn of_loop<'s>(&mut self, steps: &'s [PostfixStep]) -> Option<TableRead<'s>> {
@@ -434,7 +506,12 @@ impl ReadMaker<'_> {
         let has_fractions = body.is_value();
         let goal = if has_fractions { Goal::Sum } else { Goal::Count };
         let terms = Scan::new(self.scan.dialect, constants, header, Vec::new(), goal, body);
-        Table { kind, terms: Scan { has_fractions, ..terms } }
+        let mut table = Table { kind, terms: Scan { has_fractions, ..terms } };
+        // Routines then enclose the terms, which shows that most of them are no record.
+        if matches!(kind, TableKind::Prefixes(Reducer::Min | Reducer::Max)) && table.may_have_fractions() {
+            table.terms.goal = Goal::Max;
+        }
+        table
     }
 }
 

@@ -98,6 +98,9 @@ impl<'a> Evaluator<'a> {
         self.arithmetic.charge_step()?;
         let units = turns.saturating_mul(TURN_UNITS).min(TABLE_READ_UNITS_MAX);
         self.arithmetic.work.charge(units + if value.is_wide() { 0 } else { value.copy_units() })?;
+        if read.is_call() {
+            self.values.pop();
+        }
         let Some(form) = read.as_loop() else { return self.push(value).map(|()| true) };
         if let (TableKind::Prefixes(_), Form::Reduce { header, .. }) = (read.table.kind, form) {
             self.values.truncate(self.values.len() - 2);
@@ -123,7 +126,10 @@ impl<'a> Evaluator<'a> {
         };
         let mut key: Vec<i128> = read.key.iter().map(word).collect::<Option<_>>()?;
         let mut index = word(&read.argument)?;
-        if let Some((.., includes_end)) = read.prefix_range() {
+        if read.is_call() {
+            let StackValue::Word(argument) = self.values.last()? else { return None };
+            index = *argument;
+        } else if let Some((.., includes_end)) = read.prefix_range() {
             let [.., first @ StackValue::Word(start), end @ StackValue::Word(_)] = &self.values[..] else {
                 return None;
             };

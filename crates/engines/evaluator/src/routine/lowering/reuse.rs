@@ -42,6 +42,11 @@ fn is_quick(step: &PostfixStep) -> bool {
     }
 }
 
+/// A routine computes any other formula itself, as long as its values are short.
+fn is_constant_term(read: &TableRead<'_>) -> bool {
+    read.as_loop().is_none() && read.table.kind == TableKind::Constant
+}
+
 impl Lowering<'_> {
     /// Lowers a reducer or an iteration.
     pub(super) fn any_loop(&mut self, form: &Form) -> Option<Number> {
@@ -81,7 +86,7 @@ impl Lowering<'_> {
 
     /// Returns the length of the longest term at the start of `steps` that is kept, or is read from a table and no loop.
     pub(super) fn shared_length(&self, steps: &[PostfixStep]) -> Option<usize> {
-        let reads = self.reads.iter().filter(|read| read.as_loop().is_none());
+        let reads = self.reads.iter().filter(|read| is_constant_term(read));
         let terms =
             self.kept.iter().map(|kept| kept.steps).chain(reads.map(|read| std::ptr::from_ref(read.steps)));
         terms
@@ -105,7 +110,7 @@ impl Lowering<'_> {
 
     /// Reads a term without a form from its table, unless the routine computes it as quickly.
     fn constant_term(&mut self, steps: &[PostfixStep]) -> Option<Number> {
-        let is_read = |read: &TableRead<'_>| std::ptr::eq(read.steps, steps) && read.as_loop().is_none();
+        let is_read = |read: &TableRead<'_>| std::ptr::eq(read.steps, steps) && is_constant_term(read);
         let Some(number) = self.reads.iter().position(is_read) else { return self.number(steps) };
         let units = self.units;
         let is_quicker = |value: &Number| {

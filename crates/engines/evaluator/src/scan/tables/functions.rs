@@ -7,7 +7,7 @@ use expression::TableKind;
 use job::expressions::{Coverage, RefusalKind};
 use rug::Rational;
 
-use super::{TableComputer, level_of};
+use super::{ROUTINE_UNITS_MAX, TableComputer, level_of};
 use crate::{
     expression::{
         fixed::FixedValue,
@@ -25,8 +25,8 @@ const PAGE_UNITS: u64 = 1 << 21;
 const PAGE_ENTRIES_MAX: u64 = 1 << 12;
 /// A page has no further entries once its values take this much memory.
 const PAGE_BYTES_MAX: usize = 1 << 20;
-/// An entry of a function may take this many times the work of its page, since a point may not read it at all.
-const ENTRY_PAGES_MAX: u64 = 16;
+/// An entry of a function may take this many times the work of the sampled ones, since a point may not read it at all.
+const ENTRY_COST_RATIO: u64 = 16;
 
 impl MemoPage for Page {
     fn bytes(&self) -> usize {
@@ -55,7 +55,11 @@ impl TableComputer<'_> {
         } else if let Some(units) = self.term_units(key, &level)? {
             let length = (PAGE_UNITS / units).clamp(1, PAGE_ENTRIES_MAX).min(level.end - level.start);
             let first = index - (index - level.start) % length;
-            let budget = if length == 1 { self.term_budget() } else { ENTRY_PAGES_MAX * PAGE_UNITS };
+            let budget = if self.table.terms.has_limit() {
+                self.term_budget()
+            } else {
+                (ENTRY_COST_RATIO * units).max(ROUTINE_UNITS_MAX)
+            };
             self.entries(key, first..level.end.min(first + length), budget)?
         } else {
             Page::without_entries(level)
@@ -71,8 +75,8 @@ impl TableComputer<'_> {
         let length = u32::try_from(indices.end - indices.start).unwrap_or(u32::MAX);
         let runs = [PointRun { outer: key.to_vec(), first: indices.start.into(), length }];
         let mut packed = vec![0; length as usize];
-        let mut open = if length == 1 {
-            vec![0]
+        let mut open = if length == 1 || !self.table.is_of_loop() {
+            (0..length).collect()
         } else {
             self.stage.tiers(&runs).overwrite_terms(&runs, &mut packed, &self.stage.evaluator)?.set_aside
         };

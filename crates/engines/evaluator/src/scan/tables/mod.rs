@@ -29,8 +29,8 @@ use crate::{
     cache::ScanCache,
     comparison::{ComparedEvaluator, TableSubject},
     expression::{
-        point::sampled_offset,
-        tables::{Page, TableSource, TaskTables},
+        point::{PointValue, sampled_offset},
+        tables::{Page, TableSource, TaskTables, magnitude},
     },
     memo::{MemoPage, PagePlace},
 };
@@ -39,11 +39,15 @@ use crate::{
 const TABLES_MAX: usize = 64;
 /// The estimated work for the entries up to the end of a level, times the factor of work.
 const LEVEL_UNITS_MAX: u64 = 2 * WORK_UNITS_MAX;
+/// A function has no level whose values take more memory, since the memo would keep forgetting them.
+const LEVEL_BYTES_MAX: u64 = 8 << 20;
 /// A prefix may have this many terms for each unit of a point's scale.
 const TERMS_PER_SCALE: u64 = 64;
 /// One in this many terms of a level is sampled, up to a limit.
 const SAMPLED_SHARE: u64 = 16;
 const SAMPLES_MAX: u64 = 64;
+/// Routines leave a costlier term to exact arithmetic.
+const ROUTINE_UNITS_MAX: u64 = 1 << 22;
 /// The counted work of a term is divided by this if a routine computes it.
 const ROUTINE_SPEEDUP: u64 = 16;
 /// The cost of any other term, besides its counted work.
@@ -84,7 +88,12 @@ impl<'s> TableSources<'_, 's> {
             self.add(number, &mut sources);
         }
         let positions = scan.positions().and_then(|positions| u64::try_from(positions).ok());
-        TaskTables { sources, positions: positions.unwrap_or(u64::MAX), own: None }
+        TaskTables {
+            sources,
+            positions: positions.unwrap_or(u64::MAX),
+            start: magnitude(scan.point_at(0)),
+            own: None,
+        }
     }
 
     /// Adds the source of a table, after those of the tables that it reads.
@@ -105,18 +114,16 @@ impl<'s> TableSources<'_, 's> {
                 format!("{:?}", (statement.text(), request, agree_digits, work, answers, number, part));
             Digest::of(Domain::Values, described.as_bytes())
         };
-        let inner = TaskTables { sources: sources.clone(), positions: 0, own: Some(table.kind) };
+        let inner = TaskTables { sources: sources.clone(), positions: 0, start: 0, own: Some(table.kind) };
         let control = self.evaluator.control();
-        let rules = StageRules {
-            uses_routines: self.uses_routines,
-            point_units: RANGE_VALUE_WORK_UNITS_MAX,
-            control,
-        };
+        let quick_units = if table.terms.has_limit() { WORK_UNITS_MAX } else { RANGE_VALUE_WORK_UNITS_MAX };
+        let rules = StageRules { uses_routines: self.uses_routines, point_units: ROUTINE_UNITS_MAX, control };
         sources.push(Arc::new(TableComputer {
             table,
             stage: Stage::new(&table.terms, self.evaluator.for_table(&table.terms, inner), rules),
             subject: self.evaluator.subject().map(|subject| TableSubject::new(subject, table, number)),
             work: (*work).into(),
+            quick_budget: quick_units.saturating_mul((*work).into()),
             pages: name("pages"),
             levels: name("levels"),
             cache: ScanCache::of(control),
@@ -130,6 +137,8 @@ struct TableComputer<'s> {
     stage: Stage<'s>,
     subject: Option<TableSubject<'s>>,
     work: u64,
+    /// The budget for a term that no point may ever read, such as one of a sample. It may be an endless loop.
+    quick_budget: u64,
     /// The names under which the memo has the pages, and the costs of the levels.
     pages: Digest,
     levels: Digest,
@@ -212,14 +221,20 @@ impl TableComputer<'_> {
             let index = level.start + sampled_offset(number, samples, length);
             let Some(point) = self.table.point(key, index) else { return Ok(None) };
             let Some(mut carried) = self.stage.evaluator.starts_at(&point)? else { return Ok(None) };
-            let units = (affordable - total).saturating_mul(ROUTINE_SPEEDUP).min(self.term_budget());
+            let units = (affordable - total).saturating_mul(ROUTINE_SPEEDUP).min(self.quick_budget);
             let term = self.stage.evaluator.term(&point, &mut carried, units)?;
-            total += if has_kernel && term.has_only_words {
+            total += if has_kernel && term.has_only_words && term.spent_units <= ROUTINE_UNITS_MAX / 2 {
                 term.spent_units / ROUTINE_SPEEDUP + 1
             } else {
                 term.spent_units + EXACT_TERM_UNITS
             };
-            if total > affordable || term.value.is_err_and(|refusal| refusal.kind == RefusalKind::Work) {
+            let bytes =
+                if let Ok(PointValue::Number(value)) = &term.value { value.owned_bytes() as u64 } else { 0 };
+            let is_too_large = self.table.kind == TableKind::Function && bytes * length > LEVEL_BYTES_MAX;
+            if is_too_large
+                || total > affordable
+                || term.value.is_err_and(|refusal| refusal.kind == RefusalKind::Work)
+            {
                 return Ok(None);
             }
         }

@@ -5,6 +5,7 @@
 
 use std::{
     collections::BTreeSet,
+    ops::ControlFlow,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -16,6 +17,7 @@ use rug::Rational;
 
 use super::{TableComputer, level_of};
 use crate::{
+    ball::Ball,
     comparison::PrefixStart,
     expression::{
         fixed::FixedValue,
@@ -78,6 +80,7 @@ impl MemoPage for PrefixPage {
 struct RoutineTerms {
     /// The point of the first.
     point: Vec<i128>,
+    /// Balls, if the reducer seeks a real record.
     terms: Vec<i128>,
     /// The offsets of the terms that need exact arithmetic, ascending.
     open: Vec<u32>,
@@ -146,13 +149,13 @@ impl TableComputer<'_> {
         let length = length.min(PAGE_ENTRIES_MAX).min(level_of(first).end - first);
         let terms = self.routine_terms(&mut state, key, length)?;
         let mut coverage = Changes::constant(state.coverage);
-        let values =
-            if let Some(words) = terms.open.is_empty().then(|| state.add_words(&terms.terms)).flatten() {
-                PageValues::Words(words)
-            } else {
-                let values = self.add_terms(&mut state, terms, wanted, &mut coverage)?;
-                PageValues::of(values, &(first..state.count + 1))
-            };
+        let has_words = terms.open.is_empty() && !self.table.terms.seeks_real_record();
+        let values = if let Some(words) = has_words.then(|| state.add_words(&terms.terms)).flatten() {
+            PageValues::Words(words)
+        } else {
+            let values = self.add_terms(&mut state, terms, wanted, &mut coverage)?;
+            PageValues::of(values, &(first..state.count + 1))
+        };
         let entries =
             Arc::new(Page { indices: first..state.count + 1, values, coverage, turns: PageTurns::Index });
         Ok(PrefixPage { entries, start: Arc::clone(start), end: Arc::new(state) })
@@ -198,18 +201,27 @@ impl TableComputer<'_> {
         let mut open = open.into_iter().peekable();
         let mut values = Changes::none();
         let mut bytes = 0;
+        let has_balls = self.table.terms.seeks_real_record();
+        let mut record = None;
         for (offset, word) in (0..).zip(terms) {
             point[last] = first + i128::from(offset);
-            state.count += 1;
-            let is_open = open.next_if_eq(&offset).is_some();
+            let is_open = open.next_if_eq(&offset).is_some()
+                || (has_balls
+                    && word != NO_TERM
+                    && may_be_record(state.reducer, Ball::from_bits(word), record));
             let term = if is_open {
-                self.exact_term(state, &point)?
+                match self.exact_term(state, &point, state.count < wanted)? {
+                    ControlFlow::Continue(term) => term,
+                    ControlFlow::Break(()) => break,
+                }
             } else {
-                (word != NO_TERM).then_some(FixedValue::Word(word))
+                (word != NO_TERM && !has_balls).then_some(FixedValue::Word(word))
             };
+            state.count += 1;
             let may_change = term.is_some() || state.has_ended || offset == 0;
             if let Some(term) = term {
                 state.add(term, point[last], self.stage.evaluator.precision_bits(), self.work);
+                record = state.value.as_ref().filter(|_| has_balls).and_then(FixedValue::ball);
             }
             coverage.push(state.count, &state.coverage);
             if may_change && values.push(state.count, &state.value) {
@@ -223,8 +235,14 @@ impl TableComputer<'_> {
         Ok(values)
     }
 
-    /// Returns `None` if the point adds nothing. It ends the table if the term fails.
-    fn exact_term(&self, state: &mut PrefixState, point: &[i128]) -> Result<Option<FixedValue>, Cancelled> {
+    /// Returns `None` if the point adds nothing, and ends the table if its term fails. A term that no point needs yet must be
+    /// quick. Otherwise this breaks, and leaves `state` as it is.
+    fn exact_term(
+        &self,
+        state: &mut PrefixState,
+        point: &[i128],
+        is_needed: bool,
+    ) -> Result<ControlFlow<(), Option<FixedValue>>, Cancelled> {
         let evaluator = &self.stage.evaluator;
         let header = &self.table.terms.header;
         if header.filter.is_none()
@@ -233,20 +251,33 @@ impl TableComputer<'_> {
         {
             evaluator.control().check()?;
             state.coverage |= evaluator.body_coverage();
-            return Ok(Some(Rational::from((term.numerator, term.denominator)).into()));
+            return Ok(ControlFlow::Continue(Some(
+                Rational::from((term.numerator, term.denominator)).into(),
+            )));
         }
-        let term = evaluator.term(point, &mut state.carried, self.term_budget())?;
-        state.coverage |= term.coverage;
-        Ok(match term.value {
-            Ok(PointValue::Filtered | PointValue::Boolean(false)) => None,
-            Ok(PointValue::Boolean(true)) => Some(FixedValue::Word(1)),
-            Ok(PointValue::Number(term)) => Some(term),
-            _ => {
-                state.end_with(None);
-                None
-            }
-        })
+        // A needed term also gets the small budget first, so that its value is the same either way.
+        for units in [self.quick_budget, self.term_budget()] {
+            let mut carried = state.carried.clone();
+            let term = evaluator.term(point, &mut carried, units)?;
+            let value = match term.value {
+                Ok(PointValue::Filtered | PointValue::Boolean(false)) => None,
+                Ok(PointValue::Boolean(true)) => Some(FixedValue::Word(1)),
+                Ok(PointValue::Number(term)) => Some(term),
+                _ if is_needed => continue,
+                _ => return Ok(ControlFlow::Break(())),
+            };
+            state.carried = carried;
+            state.coverage |= term.coverage;
+            return Ok(ControlFlow::Continue(value));
+        }
+        state.end_with(None);
+        Ok(ControlFlow::Continue(None))
     }
+}
+
+fn may_be_record(reducer: Reducer, term: Ball, record: Option<Ball>) -> bool {
+    let worse = if reducer == Reducer::Max { -1 } else { 1 };
+    record.map(|record| term.order(record)).is_none_or(|order| !order.is_settled || order.value != worse)
 }
 
 impl PrefixPage {
