@@ -450,9 +450,9 @@ impl RangeBench<'_> {
         // The worker has tested its adapter once it has answered this.
         submit("for n in 1..=1000: n > 0")?;
         fs::remove_dir_all(&results)?;
-        let before = cpu_s_of(worker)?;
+        let before = cpu_s_with_cards(worker)?;
         submit(statement)?;
-        let seconds = cpu_s_of(worker)? - before;
+        let seconds = cpu_s_with_cards(worker)? - before;
         Ok(TimedAnswer { answer: first_answer(&results.join("value.txt"))?, seconds })
     }
 
@@ -463,6 +463,20 @@ impl RangeBench<'_> {
         let arguments = ["--quiet", "--fast", "-s", "256M", &format!("{LOOPS}.gp")];
         printed(Command::new("gp").args(arguments).stdin(File::open(script)?))
     }
+}
+
+/// Returns the processor time of a worker, and of the processes in which it runs its cards.
+fn cpu_s_with_cards(worker: u32) -> BenchResult<f64> {
+    let parent = format!("\nPPid:\t{worker}\n");
+    let mut seconds = cpu_s_of(worker)?;
+    for entry in fs::read_dir("/proc")?.flatten() {
+        if let Ok(process) = entry.file_name().to_string_lossy().parse()
+            && fs::read_to_string(entry.path().join("status")).is_ok_and(|status| status.contains(&parent))
+        {
+            seconds += cpu_s_of(process)?;
+        }
+    }
+    Ok(seconds)
 }
 
 fn printed(command: &mut Command) -> BenchResult<TimedAnswer> {
