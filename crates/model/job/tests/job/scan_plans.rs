@@ -251,7 +251,7 @@ proptest! {
     ) {
         let positions = (1 << bits) + more;
         let keys = tasks.map(|tasks| format!("tasks = {tasks}")).unwrap_or_default();
-        let plan = plan(&keys, &format!("for n in -2^126 - 2^126..-2^126 - 2^126 + {positions}: n < 0"));
+        let plan = plan(&keys, &format!("find n in -2^126 - 2^126..-2^126 - 2^126 + {positions}: n < 0"));
         let mut next = 0;
         for task in (0..plan.tasks()).map(|index| scan_task(&plan, index)) {
             prop_assert!(task.checked_scan().is_some() && task.last - task.first < TASK_SCAN_VALUES_MAX.into());
