@@ -59,7 +59,10 @@ fn compare(body: &str, first: i128, parts: &[(u32, u32)]) -> usize {
     let runs: Vec<_> = parts.iter().map(run).collect();
     let expected: Vec<_> = parts.iter().map(|part| exact_report(&task, part.0, part.1)).collect();
     let mut deferred = runs.len();
-    for routine in scan::routines(&task, task.first..=task.last) {
+    // Only the CPU gets a routine with balls.
+    for routine in
+        scan::routines(&task, task.first..=task.last).into_iter().filter(|routine| !routine.has_balls())
+    {
         for engine in engines() {
             let reports = engine.run_routine(&routine, &runs).expect("a kernel");
             deferred = reports.iter().filter(|report| **report == PointRunReport::Deferred).count();
