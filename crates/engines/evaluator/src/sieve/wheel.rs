@@ -231,7 +231,8 @@ impl Wheel {
             }
             for (index, word) in words.iter_mut().enumerate() {
                 let width = 4 * PERIOD;
-                let (at, shift) = (64 * index / width, 64 * index % width);
+                let at = 64 * index / width;
+                let shift = 64 * index % width;
                 *word = fours[at] >> shift
                     | fours[at + 1] << (width - shift)
                     | fours[at + 2].unbounded_shl((2 * width - shift) as u32);

@@ -43,7 +43,7 @@ impl Function {
     }
 
     /// Returns whether the checksum of a scan with real terms takes its integer values. It leaves out the functions that
-    /// may give a real number, and those that `%` does not compute.
+    /// may give a real number, and also `fib` and `!`, since `%` may compute only their remainders.
     #[must_use]
     pub fn is_evidence(self) -> bool {
         !self.is_irrational()

@@ -1,7 +1,7 @@
 //! Lets the points of a scan share their budgets.
 //!
-//! A point that exceeds its own budget borrows from those that stay within theirs, up to the budget of a whole expression.
-//! It gets the loan if at least half of a sample of points stay within theirs: either of the whole statement, or of the
+//! A point that exceeds its own budget borrows the work that cheap points leave unspent, up to the budget of a whole expression.
+//! It gets the loan if at least half of the points in a sample are cheap: a sample either of the whole statement, or of the
 //! points up to about its own. The statement fixes these samples, so a refusal depends on neither tasks nor threads.
 
 use std::{

@@ -76,8 +76,8 @@ impl Outlook {
         self.record.passed_points.fetch_add(points, Relaxed);
     }
 
-    /// Returns whether the call may sieve ahead for the time of so many direct points. It may not while it is in debt, so
-    /// sieves that are dropped unused at most double its time.
+    /// Returns whether the call may sieve ahead for as long as `points` points take without a sieve. It may not while
+    /// it is in debt, so sieves that are dropped unused at most double its time.
     pub(super) fn borrow(&self, points: u64) -> bool {
         let passed = self.record.passed_points.load(Relaxed);
         let may_borrow = self.record.owed_points.load(Relaxed) <= passed;

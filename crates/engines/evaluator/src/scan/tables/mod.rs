@@ -52,7 +52,7 @@ const ROUTINE_UNITS_MAX: u64 = 1 << 22;
 const ROUTINE_SPEEDUP: u64 = 16;
 /// The cost of any other term, besides its counted work.
 const EXACT_TERM_UNITS: u64 = 500;
-/// Threads compute the pages of so many keys at the same time.
+/// The number of locks of a table. A key chooses its lock, so threads can compute different keys at the same time.
 const KEY_LOCKS: usize = 64;
 
 /// Returns the tables that these scans read, directly or through other tables.
