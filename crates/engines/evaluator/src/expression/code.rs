@@ -635,8 +635,9 @@ impl<'e> CodeBuilder<'e> {
                     .zip(variable.values.range())
                     .is_some_and(|(read, own)| std::ptr::eq(read.0, own.0))
             };
-            recall =
-                self.reads.iter().position(is_read).map(|number| self.emit(EvalOp::Recall(number, OPEN)));
+            if let Some(number) = self.reads.iter().position(is_read) {
+                recall = Some(self.emit(EvalOp::Recall(number, OPEN)));
+            }
             self.emit(EvalOp::BeginRange(RangeShape {
                 slot: scope.next_slot(),
                 source: ValueSource::of(&variable.values),

@@ -14,7 +14,7 @@ use super::{
         EvalStop, WorkBudget, integer_bits, linear_units, malformed, needs_real, product_units, refuse, shown,
     },
 };
-use crate::words::{self, LISTED_VALUE_UNITS};
+use crate::words::{self, FactorList, LISTED_VALUE_UNITS, add_multiples};
 
 /// The memory of a value that is no natural number below 2^64, apart from its digits.
 const LARGE_VALUE_BITS: u64 = 1024;
@@ -130,7 +130,7 @@ impl ListBuilder {
     fn prime_factors(&mut self, work: &mut WorkBudget<'_>, n: &StackValue) -> Result<(), EvalStop> {
         const NAME: &str = "prime_factors";
         if let Some(word) = factorable_word(work, n)? {
-            words::for_each_prime_power(word, &mut |prime, _| self.small.push(prime));
+            FactorList::PrimeFactors.append(word, &mut self.small);
             return self.charge_small(work);
         }
         for (prime, _) in prime_powers(work, NAME, positive(NAME, &exact(NAME, n)?)?)? {
@@ -143,11 +143,7 @@ impl ListBuilder {
     fn divisors(&mut self, work: &mut WorkBudget<'_>, n: &StackValue) -> Result<(), EvalStop> {
         const NAME: &str = "divisors";
         if let Some(word) = factorable_word(work, n)? {
-            self.small.push(1);
-            words::for_each_prime_power(word, &mut |prime, exponent| {
-                add_multiples(&mut self.small, exponent, |divisor| divisor * prime);
-            });
-            self.small.sort_unstable();
+            FactorList::Divisors.append(word, &mut self.small);
             return self.charge_small(work);
         }
         let n = exact(NAME, n)?;
@@ -161,7 +157,7 @@ impl ListBuilder {
         work.charge(count * (100 + product_units(size) + u64::from(count.ilog2()) * linear_units(size)))?;
         let mut divisors = vec![Integer::from(1)];
         for (prime, exponent) in factors {
-            add_multiples(&mut divisors, exponent, |divisor| Integer::from(divisor * &prime));
+            add_multiples(&mut divisors, 0, exponent, |divisor| Integer::from(divisor * &prime));
         }
         divisors.sort_unstable();
         for divisor in divisors {
@@ -214,13 +210,6 @@ fn factorable_word(work: &mut WorkBudget<'_>, n: &StackValue) -> Result<Option<u
     let Some(small @ 1..) = natural_word(n) else { return Ok(None) };
     work.charge(words::call_units(Function::Totient, small.ilog2() + 1))?;
     Ok(Some(small))
-}
-
-/// Extends the divisors of a number to those of its product with a power of another prime.
-fn add_multiples<T>(divisors: &mut Vec<T>, exponent: u32, times_prime: impl Fn(&T) -> T) {
-    for index in 0..divisors.len() * exponent as usize {
-        divisors.push(times_prime(&divisors[index]));
-    }
 }
 
 fn exact(name: &str, value: &StackValue) -> Result<rug::Rational, EvalStop> {

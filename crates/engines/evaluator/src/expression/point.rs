@@ -18,7 +18,9 @@ use wire::limits::{CARRIED_BITS_MAX, RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX}
 use self::values::VariableCode;
 pub(crate) use self::{
     loans::sampled_offset,
-    trials::{SumsRead, UNREAD_TERM_UNITS_MAX, missing_sum, missing_sum_index},
+    trials::{
+        EXACT_POINT_UNITS, ROUTINE_SPEEDUP, SumsRead, UNREAD_TERM_UNITS_MAX, missing_sum, missing_sum_index,
+    },
     values::VariableValues,
 };
 use super::{

@@ -7,7 +7,7 @@
 use std::{fmt::Debug, ops::Range, sync::Arc};
 
 use arithmetic::control::Cancelled;
-use expression::{Scan, Table, TableKind, TableRead};
+use expression::{Form, Scan, Table, TableKind, TableRead};
 use job::expressions::{Coverage, HeaderCoverage};
 
 use super::fixed::FixedValue;
@@ -53,6 +53,8 @@ pub(crate) struct TaskTables<'s> {
     pub(crate) start: u64,
     /// The kind of table whose terms the scan has.
     pub(crate) own: Option<TableKind>,
+    /// Whether that table needs the turns of each term.
+    pub(crate) needs_turns: bool,
 }
 
 /// The reads of one scan.
@@ -309,6 +311,11 @@ fn common_events(scan: &Scan, read: &TableRead<'_>) -> Option<Vec<(Coverage, Cov
         let copied = HeaderCoverage::of(copy, &copied_headers);
         (own.reached.is_empty() || !copied.reached.is_empty()).then_some(())?;
         events.extend([(copied.reached, own.reached), (copied.evaluated, own.evaluated)]);
+    }
+    // A reducer is reached even if it has no row.
+    if let (true, Some(Form::Reduce { header, .. })) = (read.table.has_rows, read.as_loop()) {
+        let of_rows = HeaderCoverage::of(&read.table.terms.header, &copied_headers);
+        events.push((of_rows.reached, HeaderCoverage::of(header, &headers).reached));
     }
     Some(events)
 }

@@ -199,9 +199,10 @@ fn rounded(bits: u128) -> Message {
     }
 }
 
-/// Returns the bit length of the magnitude.
+/// Returns the bit length of the magnitude. GMP's own function divides, and every exact step asks several times.
 pub(super) fn integer_bits(value: &Integer) -> u64 {
-    u64::from(value.significant_bits())
+    let limbs = value.as_limbs();
+    limbs.last().map_or(0, |top| 8 * size_of_val(limbs) as u64 - u64::from(top.leading_zeros()))
 }
 
 /// Returns the combined bit length of the numerator and the denominator.

@@ -73,6 +73,15 @@ impl ExactSize {
         units.max(WIDE_STEP_UNITS)
     }
 
+    /// Bounds `%`, which subtracts a multiple of the divisor.
+    pub(crate) fn remainder_units(self, divisor: Self) -> u64 {
+        let quotient = Self::of_integer(self.numerator + divisor.denominator + 1);
+        let multiple = divisor.combined(BinaryOperator::Multiply, quotient);
+        self.operator_units(BinaryOperator::FloorDivide, divisor)
+            + divisor.operator_units(BinaryOperator::Multiply, quotient)
+            + self.operator_units(BinaryOperator::Subtract, multiple)
+    }
+
     /// Bounds a copy, or an enclosure.
     pub(crate) fn copy_units(self) -> u64 {
         40 + linear_units(self.bits())

@@ -10,7 +10,10 @@ use expression::{BinaryOperator, Function, Goal};
 use job::expressions::Coverage;
 
 use super::divisor::WordDivisor;
-use crate::routine::{BallOperation, ChecksumKind, EntryPart, RegisterWidth, SievedCall};
+use crate::{
+    routine::{BallOperation, ChecksumKind, EntryPart, RegisterWidth, SievedCall},
+    words::FactorList,
+};
 
 /// Vector steps process this many lanes at a time.
 pub(super) const GROUP_LANES: usize = 16;
@@ -215,6 +218,7 @@ pub(super) enum ScalarOperation {
     IsPower,
     FibonacciModulo,
     FactorialModulo,
+    Listed(FactorList),
     Call(Function),
     Recall {
         read: u16,

@@ -19,6 +19,7 @@ mod contenders;
 mod divisor;
 mod instruction_set;
 mod kernels;
+mod lists;
 mod memory;
 mod ranks;
 mod runner;

@@ -6,6 +6,7 @@ use expression::{BinaryOperator, Function};
 use super::{
     code::{Column, Mask, ScalarOperation, ScalarStep},
     divisor::WordDivisor,
+    lists::HeldLists,
     memory::{ColumnWords, LaneMemory},
     wide::FourLimbs,
 };
@@ -33,6 +34,7 @@ pub(super) struct PackedLanes {
     operands: [Vec<u64>; OPERANDS_MAX],
     numbers: Vec<u64>,
     booleans: Vec<bool>,
+    lists: HeldLists,
 }
 
 impl ScalarLanes<'_> {
@@ -79,8 +81,9 @@ impl ScalarLanes<'_> {
             }
             ScalarOperation::Recall { .. } => unreachable!("the runner reads tables"),
             ScalarOperation::IsSquare => self.map(step, |[value]| Some(i128::from(words::is_square(value)))),
-            ScalarOperation::IsPower => {
-                self.map(step, |[n, degree]| words::is_power(n, degree).map(i128::from));
+            ScalarOperation::IsPower => self.test_powers(step),
+            ScalarOperation::Listed(list) => {
+                self.map(step, |[number, index]| packed.lists.value(list, number, index));
             }
             ScalarOperation::FibonacciModulo => {
                 self.map(step, |[n, modulus]| words::fibonacci_modulo(n, modulus));
@@ -92,6 +95,33 @@ impl ScalarLanes<'_> {
                 words::call(function, &arguments[..step.operands.len()])
             }),
         }
+    }
+
+    /// Hardly any number is a power, so the lanes first ask only for the residues of a word.
+    #[inline(never)]
+    fn test_powers(self, step: &ScalarStep) {
+        let load = self.load(step);
+        let store = self.store(step);
+        let test = |lane| {
+            let [n, degree] = load(lane);
+            store(lane, words::is_power(n, degree).map(i128::from));
+        };
+        let is_constant = step.operands[1].iter().all(|limb| limb.stride == 0);
+        let (true, [_, degree @ 1..16], [target]) = (is_constant, load(0), &step.target[..]) else {
+            return self.for_each(test);
+        };
+        let degree_bit = 1 << degree;
+        let [low, high] = self.limbs::<2>(&step.operands[0]);
+        let results = self.memory.words(*target, self.lanes);
+        self.for_each(|lane| {
+            if high.get(lane) == 0 && words::possible_degrees(low.get(lane).cast_unsigned()) & degree_bit == 0
+            {
+                results[lane].set(0);
+            } else {
+                std::hint::cold_path();
+                test(lane);
+            }
+        });
     }
 
     fn run_wide(self, step: &ScalarStep) {

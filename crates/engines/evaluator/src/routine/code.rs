@@ -8,10 +8,12 @@ use super::{
     ChecksumKind, EntryPart,
     bounds::{IntegerBounds, RegisterWidth},
 };
-use crate::ball::INTEGER_BITS;
+use crate::{ball::INTEGER_BITS, words::FactorList};
 
 /// A longer factorial takes so long that a routine gains nothing, and a block of them would delay a cancellation.
 pub const FACTORIAL_ARGUMENT_MAX: u32 = 1 << 16;
+/// A routine defers a number with more divisors.
+pub(crate) const LISTED_VALUES_MAX: u32 = 256;
 
 /// The most bits of a running sum that a routine gets as a ball.
 pub const INPUT_BITS_MAX: u64 = 1 << 17;
@@ -118,6 +120,9 @@ pub enum Operation {
     /// Its operands and its target fit 128 bits.
     Call(Function),
     Ball(BallOperation),
+    /// The value of a number's list at an index. Both fit 128 bits. Defers unless the number is a positive word and its list
+    /// has that index. Only the CPU gets routines that have it.
+    Listed(FactorList),
     /// A part of an entry, for the scan's [read](expression::TableRead) with this number. The operands are the key, in 128
     /// bits, and the index, in 64. Only the CPU gets routines that have it.
     Recall {
@@ -126,7 +131,7 @@ pub enum Operation {
     },
 }
 
-/// What the routine of a function's table yields as one number.
+/// What the routine for the loops of a table yields as one number.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PackedEntry {
     pub(crate) value: i128,

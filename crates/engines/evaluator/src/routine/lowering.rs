@@ -73,7 +73,7 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) point_units: u64,
     /// The terms whose values come from tables.
     pub(crate) reads: &'s [TableRead<'s>],
-    /// Whether the scan has the terms of a function's table, and yields [packed entries](super::PackedEntry).
+    /// Whether the scan has the terms of a table that needs their turns, and yields [packed entries](super::PackedEntry).
     pub(crate) packs_entries: bool,
 }
 

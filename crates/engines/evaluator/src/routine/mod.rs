@@ -26,7 +26,7 @@ pub use self::{
     points::{PointRun, PointTotals},
 };
 pub(crate) use self::{
-    code::PackedEntry,
+    code::{LISTED_VALUES_MAX, PackedEntry},
     lowering::{Expectation, RoutineSource},
 };
 pub use crate::{

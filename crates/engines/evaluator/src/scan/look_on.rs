@@ -30,7 +30,7 @@ use crate::{
     comparison::{ComparedEvaluator, Comparison},
     expression::{
         EvalStop,
-        point::{PointRules, PointValue, Untested},
+        point::{EXACT_POINT_UNITS, PointRules, PointValue, Untested},
     },
     routine::PointRun,
 };
@@ -46,13 +46,9 @@ const SAMPLE_POINTS_MAX: u64 = 64;
 /// The number of chunks into which a piece is divided for the threads, unless they would be too long.
 const PIECE_CHUNKS: u64 = 16;
 const CHUNK_POINTS_MAX: u32 = 1 << 16;
-/// The cost of exact arithmetic at a point, besides its counted work.
-const EXACT_POINT_UNITS: u64 = 500;
-/// That of a refused point, and of the bounds of a row.
+/// The cost of a refused point, and of the bounds of a row, besides their counted work.
 const REFUSED_POINT_UNITS: u64 = 1 << 14;
 const ROW_UNITS: u64 = 1 << 10;
-/// The counted work of a point is divided by this if a routine evaluates it.
-const ROUTINE_SPEEDUP: u64 = 8;
 /// A leap skips the number of positions divided by this.
 const LEAP_SHARE: u128 = 256;
 /// The search leaps once consecutive refused points have cost this much.
@@ -238,13 +234,10 @@ impl<'a> Search<'a, '_> {
             let offset = ((samples - 1 - number).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) % length;
             let point = cursor.at(u32::try_from(first + length - 1 - offset).unwrap_or(u32::MAX));
             let trial = self.stage.evaluator.trial(point, &mut Vec::new(), self.stage.rules.point_units)?;
-            let exact_units = trial.spent_units.saturating_add(EXACT_POINT_UNITS);
+            let exact_units = trial.estimated_units(false);
             let point_units = match trial.value {
                 Err(_) => exact_units.saturating_add(REFUSED_POINT_UNITS),
-                Ok(_) if self.has_kernel && trial.has_only_words => {
-                    trial.spent_units.div_ceil(ROUTINE_SPEEDUP)
-                }
-                Ok(_) => exact_units,
+                Ok(_) => trial.estimated_units(self.has_kernel),
             };
             self.charge(exact_units);
             cost.is_refused &= trial.value.is_err();

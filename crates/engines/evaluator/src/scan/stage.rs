@@ -6,7 +6,7 @@ use std::{
 };
 
 use arithmetic::control::{Cancelled, Control};
-use expression::{Scan, TableKind};
+use expression::Scan;
 use job::expressions::Coverage;
 
 use super::{chunk::PointCursor, tiers::RoutineTiers};
@@ -97,7 +97,7 @@ impl<'s> Stage<'s> {
                 headers: &self.scan.headers(),
                 point_units: self.rules.point_units,
                 reads: &self.evaluator.tables().reads,
-                packs_entries: self.evaluator.tables().task.own == Some(TableKind::Function),
+                packs_entries: self.evaluator.tables().task.needs_turns,
             };
             let tiers = RoutineTiers::of(source, self.evaluator.subject());
             *prepared = PreparedTiers { sides, tiers: Arc::new(tiers) };

@@ -113,6 +113,40 @@ fn rho(modulus: &Modulus, increment: u64) -> u64 {
     }
 }
 
+/// The values of a variable that follow from the factors of a number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum FactorList {
+    Divisors,
+    PrimeFactors,
+}
+
+impl FactorList {
+    /// Appends those of the positive `n`, ascending.
+    pub(crate) fn append(self, n: u64, values: &mut Vec<u64>) {
+        if self == Self::PrimeFactors {
+            return for_each_prime_power(n, &mut |prime, _| values.push(prime));
+        }
+        let start = values.len();
+        values.push(1);
+        for_each_prime_power(n, &mut |prime, exponent| {
+            add_multiples(values, start, exponent, |divisor| divisor * prime);
+        });
+        values[start..].sort_unstable();
+    }
+}
+
+/// Extends the divisors of a number, which begin at `start`, to those of its product with a power of another prime.
+pub(crate) fn add_multiples<T>(
+    divisors: &mut Vec<T>,
+    start: usize,
+    exponent: u32,
+    times_prime: impl Fn(&T) -> T,
+) {
+    for offset in 0..(divisors.len() - start) * exponent as usize {
+        divisors.push(times_prime(&divisors[start + offset]));
+    }
+}
+
 /// `n` must be positive.
 pub(super) fn totient(n: u64) -> u64 {
     let mut totient = 1;
@@ -154,6 +188,15 @@ pub(super) fn big_omega(n: u64) -> u32 {
 
 /// Returns the sum of the k-th powers of the divisors, if it fits. `n` must be positive.
 pub(super) fn sigma(n: u64, k: u32) -> Option<i128> {
+    // The sum then fits a word, since it is at most n^k (1 + ln n) for a positive k.
+    if n.checked_pow(k).is_some_and(|power| power < 1 << 58) {
+        let mut sigma = 1_u64;
+        for_each_prime_power(n, &mut |prime, exponent| {
+            let ratio = prime.pow(k);
+            sigma *= (0..exponent).fold(1, |sum, _| sum * ratio + 1);
+        });
+        return Some(sigma.into());
+    }
     let of_prime_power = |prime: u64, exponent: u32| {
         let ratio = u128::from(prime).checked_pow(k)?;
         (0..exponent).try_fold(1_u128, |sum, _| sum.checked_mul(ratio)?.checked_add(1))

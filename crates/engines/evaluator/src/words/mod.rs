@@ -27,6 +27,7 @@ use expression::Function;
 
 pub use self::{
     arithmetic::{binary, is_square},
+    factor::FactorList,
     modular::{FACTORIAL_MODULO_MAX, factorial_modulo, fibonacci_modulo, product_modulo},
     power::powmod_each,
     prime::{is_prime, is_prime_each, is_prime_u64},
@@ -39,9 +40,10 @@ pub use self::{
     },
 };
 pub(crate) use self::{
-    factor::for_each_prime_power,
+    factor::{add_multiples, for_each_prime_power},
     modular::range_product_modulo,
     prime::{previous_prime_u64, primes},
+    roots::possible_degrees,
     sieve::SIEVE_PRIMES,
     wide_modulus::WideModulus,
 };

@@ -33,12 +33,18 @@ static MODULO_421: PowerResidues<421> = PowerResidues::new();
 static MODULO_1321: PowerResidues<1321> = PowerResidues::new();
 static MODULO_2521: PowerResidues<2521> = PowerResidues::new();
 
+/// Returns a bit for each degree below 16 of which `n` may be a power.
+#[inline]
+pub(crate) fn possible_degrees(n: u64) -> u16 {
+    MODULO_421.degrees(n) & MODULO_1321.degrees(n) & MODULO_2521.degrees(n)
+}
+
 /// Returns whether `n` is the `degree`-th power of an integer, or `None` unless the degree is positive.
 #[inline]
 #[must_use]
 pub fn is_power(n: i128, degree: i128) -> Option<bool> {
     if let (Ok(n), Ok(degree @ 1..16)) = (u64::try_from(n), u32::try_from(degree))
-        && (MODULO_421.degrees(n) & MODULO_1321.degrees(n) & MODULO_2521.degrees(n)) >> degree & 1 == 0
+        && possible_degrees(n) >> degree & 1 == 0
     {
         return Some(false);
     }

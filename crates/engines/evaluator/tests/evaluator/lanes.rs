@@ -42,6 +42,7 @@ fn exact(operation: Operation, operands: &[Integer]) -> Option<Integer> {
     let words = || operands.iter().map(Integer::to_i128).collect::<Option<Vec<_>>>();
     Some(match operation {
         Operation::Recall { .. } => unreachable!("these routines read no table"),
+        Operation::Listed(_) => unreachable!("`factor_lists` tests these"),
         Operation::Narrow => first,
         Operation::Negate => -first,
         Operation::Not => first.is_zero().into(),

@@ -13,6 +13,7 @@ mod expression_integers;
 mod expression_range;
 mod expression_residues;
 mod expression_searches;
+mod factor_lists;
 mod far_ends;
 mod kept_sieves;
 mod lanes;

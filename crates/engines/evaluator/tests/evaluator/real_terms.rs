@@ -11,12 +11,12 @@ use job::expressions::{BlockEnd, ScanTask};
 use crate::{random_statements::whole_task, real_statements::random_statement, scans::checked_block};
 
 /// Returns a task of the first points of a statement. A reducer must have many more, or it is no scan.
-fn first_points(statement: &str, points: u32) -> ScanTask {
+pub(crate) fn first_points(statement: &str, points: u32) -> ScanTask {
     ScanTask { last: u128::from(points) - 1, ..whole_task(statement) }
 }
 
 /// Returns the positions that no routine settles. All instruction sets must agree on them.
-fn deferred(task: &ScanTask) -> Vec<u32> {
+pub(crate) fn deferred(task: &ScanTask) -> Vec<u32> {
     let length = u32::try_from(task.last + 1).unwrap();
     let runs = [PointRun { outer: Vec::new(), first: task.scan().unwrap().point_at(0)[0], length }];
     let mut open: Vec<u32> = (0..length).collect();
@@ -31,7 +31,7 @@ fn deferred(task: &ScanTask) -> Vec<u32> {
 }
 
 /// Compares the routines with exact arithmetic and with the reference. Returns whether no point ends the scan.
-fn compare(task: &ScanTask) -> bool {
+pub(crate) fn compare(task: &ScanTask) -> bool {
     let compared = scan::compare_every_point(task, &Control::default());
     assert!(compared.is_ok(), "{}: {compared:?}", task.statement.text());
     checked_block(task).end.is_none()
@@ -68,6 +68,7 @@ fn routines_settle_statements_as_textbooks_print_them() {
         "next_prime(n) - n < min(ln(n)^2, n^0.525, n^c)",
         "n/ln(n) * (1 + 1/(2*ln(n))) < prime_pi(n) and prime_pi(n) < li(n) and prime_pi(n/2) > prime_pi(sqrt(n))",
         "floor(n*phi) + n == floor(n*phi^2) and n*r % 1 < 0.5",
+        "n/7 % 1 < 1/2 and n % 2.5 < -n/3 % c + sum(k in 1..=9: n/k % 1)",
         "sigma(n)*totient(n)/n^2 > 1/zeta(2)",
         "all(k in 2..=floor(sqrt(n)): n % k != 0)",
         "sum(k in 0..=30: floor(sqrt(k*n)) + floor(log(k + n, 2)) + floor((k*n)^(1/3)) + ceil(root(k, 4))) > n",
@@ -133,6 +134,8 @@ fn a_routine_with_real_terms_answers_only_within_the_budget_of_exact_arithmetic(
     for body in [
         "sum(k in 1..=n * 900: floor(n / k)) > 0",
         "count(k in 1..=n * 300: k / 7 + 1/3 < n / k) >= 0",
+        "count(k in 1..=n * 300: n / k % (2/3) < 1) >= 0",
+        "count(k in 1..=n * 40: exists(d in divisors(720720 + 0*k*n): d > 0)) > 0",
         "sum(k in 1..=n * 400: 0.5 * k + n) > 0",
         "sum(k in 1..=n * 40: 1 / (k + n)) > 0",
         "product(k in 1..=n * 40: 1 + n / k^2) > 0",

@@ -1,7 +1,7 @@
 //! Tests which scans a line requests, and that shared, running and resumed evaluation agree with plain evaluation.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::expression::{AnswerRules, answer, answer_knowing};
 use job::{
     answers::Version,
     expressions::{
@@ -386,4 +386,19 @@ fn sums_that_are_hardly_read_are_not_carried() {
         assert!(blocks.iter().all(|block| block.end.is_none() && block.unsettled.is_none()), "{text}");
     }
     assert_eq!(request("for n in 1..=10^4: sum(k in 1..=n: k) > 0").summary.passes, ScanPasses::RunningSums);
+}
+
+/// The division by zero is well within the budget, so only an early request does not meet it.
+#[test]
+fn a_sample_shares_a_reducer_whose_scan_rounds_nothing() {
+    let is_requested = |reducer: &str, version| {
+        let text = reducer.replace('H', "n in 2..=10^6").replace('T', "ln(n) / (30000 - n)");
+        let rules = AnswerRules { answers: version, ..AnswerRules::newest(30) };
+        matches!(answer_knowing(&text, rules, &[], &Control::default()).unwrap(), Answer::Needs(_))
+    };
+    for reducer in ["count(H: T > 1) / 10^6", "max(H: T)", "1 + sum(H: floor(T))"] {
+        assert!(is_requested(reducer, Version::Ninth), "{reducer}");
+        assert!(!is_requested(reducer, Version::Eighth), "{reducer}");
+    }
+    assert!(!is_requested("sum(H: T)", Version::Ninth));
 }

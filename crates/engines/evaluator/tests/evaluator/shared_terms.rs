@@ -51,6 +51,12 @@ fn points_share_the_prefixes_of_every_reducer() {
         ("find n in 1..=10^5: count_distinct(k in 1..=n: k // 3) == n // 3 + 1", 100_000),
         ("find q in 2..=4, n in 1..=10^5: count(k in 1..=3*n: k % q == 0) == 3*n // q", 300_000),
         ("find n in 1..=20000: sum(k in 1..=2*n: sqrt(k)) > 10^6", 13_449),
+        (
+            "find n in 1..=3000: count(a in 1..=n, b in 1..=a: gcd(a, b) == 1) == sum(k in 1..=n*1: totient(k))",
+            3000,
+        ),
+        ("find n in 1..=10^5: sum(k in 1..=n, d in divisors(k): totient(d)) == n*(n + 1)/2", 100_000),
+        ("find n in 1..=10^5: exists(a in 1..=n if a % 2 == 1, b in 1..=a: a * b == 3001 * 2999)", 97_000),
     ]);
 }
 
@@ -166,6 +172,15 @@ prop_compose! {
     fn statements(terms: &'static [&'static str])(
         reducer in select(&["sum", "product", "min", "max", "last", "count_distinct", "count", "exists", "all", "first"][..]),
         range in select(&["1..=m", "-3..m", "0..=2*m", "c..=m + 9", "1..=7", "m..=m + 2"][..]),
+        later in select(&[
+            "",
+            "",
+            "",
+            ", i in 3..=k % 7",
+            ", i in k..=c + 9 if i != 4, h in [1, i]",
+            " if k > 30, i in divisors(k)",
+            " if 60 // (k - 30) < count(j in 9..=k: k % j == 0), i in 1..=sum(j in 35..=k: 1)",
+        ][..]),
         filter in select(&["", "", " if is_prime(k)", " if k % 3 != c % 3", " if k > 40"][..]),
         has_recurrence in prop::bool::weighted(0.2),
         term in select(terms),
@@ -180,7 +195,8 @@ prop_compose! {
         header in select(&["n in 3..=45", "n in -5..=45 if n % 4 != 0", "a in 3..=6, n in a..=20"][..]),
     ) -> String {
         let (with, term) = if has_recurrence { (format!(" with y = c then {term} - y"), "y") } else { (String::new(), term) };
-        let header_of_loop = format!("k in {range}{filter}{with}");
+        let later = if reducer == "first" { "" } else { later };
+        let header_of_loop = format!("k in {range}{later}{filter}{with}");
         let value = match reducer {
             "count" | "first" => format!("{reducer}({header_of_loop}: {term} > 1)"),
             "exists" | "all" => format!("if({reducer}({header_of_loop}: {term} < 7), 5, 0)"),
@@ -209,7 +225,7 @@ fn checked_blocks(statement: &str) -> [ScannedBlock; 2] {
 }
 
 proptest! {
-    #![proptest_config(test_scale::property(1000))]
+    #![proptest_config(test_scale::property(1500))]
 
     #[test]
     fn tables_of_integers_change_no_outcome(statement in statements(INTEGER_TERMS)) {

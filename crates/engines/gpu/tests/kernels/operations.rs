@@ -193,7 +193,7 @@ fn by_gmp(tested: &TestedOperation, case: &OperandCase) -> Option<Integer> {
         // The CPU's own tests compare these with exact arithmetic.
         Operation::IsPower => words::is_power(a.to_i128()?, b.to_i128()?)?.into(),
         Operation::FibonacciModulo => words::fibonacci_modulo(a.to_i128()?, b.to_i128()?)?.into(),
-        Operation::Ball(_) | Operation::Recall { .. } => return None,
+        Operation::Ball(_) | Operation::Listed(_) | Operation::Recall { .. } => return None,
         Operation::FactorialModulo => words::factorial_modulo(a.to_u16()?.into(), b.to_i128()?)?.into(),
         Operation::Call(function) => words::call(function, &[a.to_i128()?, b.to_i128()?])?.into(),
         Operation::Not => unreachable!("the operand is no boolean"),

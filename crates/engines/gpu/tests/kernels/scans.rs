@@ -163,10 +163,11 @@ fn an_outcome_is_the_gpus_only_if_it_has_settled_most_points() {
         for (statement, is_on_gpu) in [
             // The narrow kernel defers nearly all points, and the wide one settles them.
             ("for n in 1..=3000: gcd(n^9 - 5, n^8 + 1) > 0", true),
-            ("for n in 1..=200000: n % 150 != 0 or n / 450 % 3 >= 0", true),
+            ("for n in 1..=200000: n % 150 != 0 or iterate(x = n / 450, x < 0, x) > 0", true),
             ("for a in 1..=1, b in a + 1..=1: a < b", true),
             ("for n in 1..=3000: n / 2 > 0", true),
-            ("for n in 1..=3000: n / 2 % 3 >= 0", false),
+            ("for n in 1..=3000: n / 2 % 3 >= 0", true),
+            ("for n in 1..=3000: iterate(x = n / 2, x < 0, x) > 0", false),
             ("for n in 1..=30: sin(n) < 2", false),
         ] {
             let task = whole_task(statement);

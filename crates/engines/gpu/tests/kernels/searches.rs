@@ -220,9 +220,11 @@ fn deferred_points(task: &ScanTask) -> u64 {
 #[test]
 fn runs_wrap_over_the_rows_of_a_box() {
     let header = "a in -2^33..=2^33, b in -3..=3, c in 2^64 - 2..=2^64 + 7";
-    // The quotient is a fraction at a few points, and the CPU takes its remainder there.
+    // The quotient is a fraction at a few points, and only the CPU iterates a fraction.
     let quotient = "a / if(a + 9*b + 99*c == 99 * 2^64 + 301, 2^40, 1)";
-    let whole = whole_task(&format!("find {header}: (a*a + 7*b + c) % 997 == 0 or {quotient} % 3 > 3"));
+    let whole = whole_task(&format!(
+        "find {header}: (a*a + 7*b + c) % 997 == 0 or iterate(x = {quotient}, x > 2^34, x) > 2^34"
+    ));
     let scan = whole.scan().expect("a scan");
     let rows = WrappedRows::of(scan).expect("a box");
     let mut rng = seeded();

@@ -24,7 +24,11 @@ fn hex_terms(end_term: u64) -> Task {
 
 #[test]
 fn deferred_points_and_the_last_terms_of_a_series_count_for_the_host() {
-    let scan = |last| Task::Scan(whole_task(&format!("for n in 1..={last}: n <= 4500 or n / 11 % 3 >= 0")));
+    let scan = |last| {
+        Task::Scan(whole_task(&format!(
+            "for n in 1..={last}: n <= 4500 or iterate(x = n / 11, x < 0, x) > 0"
+        )))
+    };
     for engine in engines() {
         assert_eq!(share_permille(engine, &range("n > 0", 1, 1000)), Some(1000));
         assert_eq!(share_permille(engine, &scan(4500)), Some(1000));

@@ -161,11 +161,6 @@ fn of_binary(operator: BinaryOperator, left: NumberSet, right: NumberSet) -> Num
     }
 }
 
-/// Returns whether the function of natural numbers is mostly irrational.
-pub(super) fn is_real_function(function: Function) -> bool {
-    function != Function::Bernoulli && of_call(function, &[NumberSet::Naturals]) == NumberSet::Reals
-}
-
 fn of_call(function: Function, arguments: &[NumberSet]) -> NumberSet {
     use Function as F;
     let widest = arguments.iter().copied().max().unwrap_or(NumberSet::Reals);

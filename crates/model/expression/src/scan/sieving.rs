@@ -3,10 +3,7 @@
 use std::fmt;
 
 use super::{Goal, Scan, gate::Dependence};
-use crate::{
-    Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer, Values,
-    split_last_operand,
-};
+use crate::{Expression, Form, Function, LogicFormula, PostfixStep, Reducer, Values, split_last_operand};
 
 /// A longer statement, with its calls written out, is not examined.
 const STEPS_MAX: usize = 1 << 16;
@@ -92,18 +89,12 @@ impl Expression {
                     *function == Function::Bernoulli || (function.is_irrational() && !function.has_balls());
                 has_no_routine && split_last_operand(&steps[..=index]).1.iter().any(may_vary)
             }
-            PostfixStep::Form(form) if let Form::Reduce { reducer, header, .. } = &**form => {
-                needs_list(*reducer, header)
+            PostfixStep::Form(form) if let Form::Reduce { reducer, .. } = &**form => {
+                *reducer == Reducer::CountDistinct
             }
             _ => step.is_of_analysis(),
         })
     }
-}
-
-fn needs_list(reducer: Reducer, header: &Header) -> bool {
-    let factors =
-        |variable: &RangeVariable| matches!(variable.values, Values::Divisors(_) | Values::PrimeFactors(_));
-    reducer == Reducer::CountDistinct || header.variables.iter().any(factors)
 }
 
 #[derive(Default)]

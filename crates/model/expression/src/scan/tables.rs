@@ -11,7 +11,7 @@ use std::{
 
 use super::{
     Goal, Scan,
-    integral::{NumberSet, SlotSets, is_real_function},
+    integral::{NumberSet, SlotSets},
     invariants::{evaluated_terms, largest_terms},
     literal,
     scopes::{SlotUses, body_scope},
@@ -38,6 +38,9 @@ pub struct Table {
     /// Has the term at each index. Its constants are the first ones of the whole scan, and its variables are the key and
     /// then the index. It has no sides.
     pub terms: Scan,
+    /// Whether it has the prefixes of a reducer of several variables. Each term is then a *row*: that reducer over the later
+    /// variables, at one value of the first. The turns of a prefix are those of its rows.
+    pub has_rows: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -181,6 +184,7 @@ impl Table {
         // The constants may be too long to compare, and are those of one scan.
         (self.kind, one.constants.len(), &one.header, &one.body)
             == (other.kind, two.constants.len(), &two.header, &two.body)
+            && self.has_rows == other.has_rows
             && one.headers().len() == two.headers().len()
     }
 
@@ -241,8 +245,19 @@ impl TableRead<'_> {
         let terms = &self.table.terms;
         let copy = terms.tabulated_term(self.table.kind).and_then(|term| as_loop(term.steps()));
         let (own, parts) = match (form, copy) {
+            (Form::Reduce { header, body, .. }, None)
+                if self.table.has_rows
+                    && let Some(Form::Reduce { header: row, body: term, .. }) =
+                        as_loop(terms.body.steps()) =>
+            {
+                let copied = terms.header.filter.iter().chain(repeated_parts(row, 0, term)).collect();
+                (Some((header, row)), [repeated_parts(header, 1, body), copied])
+            }
             (Form::Reduce { header, body, .. }, None) => {
-                let parts = [repeated_parts(header, body), repeated_parts(&terms.header, &terms.body)];
+                let parts = [
+                    repeated_parts(header, 1, body),
+                    repeated_parts(&terms.header, terms.header.variables.len(), &terms.body),
+                ];
                 (Some((header, &terms.header)), parts)
             }
             (Form::Reduce { header, .. }, Some(copy @ Form::Reduce { header: copied, .. })) => {
@@ -263,10 +278,36 @@ fn as_loop(steps: &[PostfixStep]) -> Option<&Form> {
     if let [PostfixStep::Form(form)] = steps { form.is_loop().then_some(form) } else { None }
 }
 
-/// Returns the parts of a reducer of one variable that each turn evaluates.
-fn repeated_parts<'e>(header: &'e Header, body: &'e Expression) -> Vec<&'e Expression> {
+/// Returns the parts of a reducer that are evaluated for each value of its first `outer` variables.
+fn repeated_parts<'e>(header: &'e Header, outer: usize, body: &'e Expression) -> Vec<&'e Expression> {
+    let inner = header.variables[outer..]
+        .iter()
+        .flat_map(|variable| variable.guard.iter().chain(variable.values.parts()));
     let nexts = header.recurrence.iter().flat_map(|recurrence| &recurrence.nexts);
-    header.filter.iter().chain(nexts).chain([body]).collect()
+    inner.chain(&header.filter).chain(nexts).chain([body]).collect()
+}
+
+/// Writes a reducer of several variables as one of its first variable, whose terms are [rows](Table::has_rows). Returns `None`
+/// if an empty row has no value, or if a row needs those before it.
+fn by_rows(reducer: Reducer, header: &Header, body: &Expression) -> Option<(Reducer, Header, Expression)> {
+    let of_rows = match reducer {
+        _ if header.recurrence.is_some() => return None,
+        Reducer::Count => Reducer::Sum,
+        Reducer::Sum | Reducer::Product | Reducer::Exists | Reducer::All => reducer,
+        Reducer::Min | Reducer::Max | Reducer::First | Reducer::Last | Reducer::CountDistinct => return None,
+    };
+    let mut inner = header.clone();
+    let variables = vec![inner.variables.remove(0)];
+    let outer = Header { variables, filter: inner.variables[0].guard.take(), recurrence: None };
+    let row = Form::Reduce { reducer, header: inner, body: body.clone() };
+    Some((of_rows, outer, whole_expression(vec![PostfixStep::Form(Box::new(row))])))
+}
+
+/// Makes an expression of a term, or of one form with a truth.
+fn whole_expression(steps: Vec<PostfixStep>) -> Expression {
+    let is_boolean = matches!(&steps[..], [PostfixStep::Form(form)] if !form.is_value());
+    let formulas = Vec::from_iter(is_boolean.then_some(LogicFormula::Form(Term { first: 0, end: 1 })));
+    Expression { steps, formulas }
 }
 
 impl Context {
@@ -336,7 +377,7 @@ impl<'s> TableSearch<'s> {
 /// Returns whether the step is no form, and mostly keeps exact values exact.
 fn is_exact(step: &PostfixStep) -> bool {
     match step {
-        PostfixStep::Call(function) => !is_real_function(*function),
+        PostfixStep::Call(function) => !function.is_irrational(),
         PostfixStep::Constant(_) | PostfixStep::Form(_) => false,
         _ => true,
     }
@@ -453,15 +494,13 @@ impl ReadMaker<'_> {
             Some(index) => Expression::of_term(vec![PostfixStep::Variable(to_slot(constants + index))]),
             None => Expression::of_integer(0),
         };
-        let is_boolean = as_loop(steps).is_some_and(|form| !form.is_value());
-        let formulas = Vec::from_iter(is_boolean.then_some(LogicFormula::Form(Term { first: 0, end: 1 })));
         // The call puts the variables into the slots in which the term reads them.
         let call = Form::Apply {
             captured: to_slot(*constants).0,
             arguments: (*constants..slots.len()).map(value).collect(),
-            body: Arc::new(Expression { steps: steps.to_vec(), formulas: formulas.clone() }),
+            body: Arc::new(whole_expression(steps.to_vec())),
         };
-        let body = Expression { steps: vec![PostfixStep::Form(Box::new(call))], formulas };
+        let body = whole_expression(vec![PostfixStep::Form(Box::new(call))]);
         let header = Header { variables: unnamed_variables(key.len() + 1), filter: None, recurrence: None };
         let kind = if argument.is_some() { TableKind::Function } else { TableKind::Constant };
         TableRead {
@@ -474,12 +513,10 @@ impl ReadMaker<'_> {
 
     fn prefixes<'s>(&mut self, steps: &'s [PostfixStep]) -> Option<TableRead<'s>> {
         let Form::Reduce { reducer, header, body } = as_loop(steps)? else { return None };
-        let [RangeVariable { values: Values::Range { first, end, .. }, .. }] = &header.variables[..] else {
-            return None;
-        };
+        let (first, end, _) = header.variables[0].values.range()?;
         let scope = self.context.slots.len();
         let starts = header.recurrence.iter().flat_map(|recurrence| &recurrence.starts);
-        let used = self.uses.of(repeated_parts(header, body).into_iter().chain(starts.clone()), scope);
+        let used = self.uses.of(repeated_parts(header, 1, body).into_iter().chain(starts.clone()), scope);
         let change = self.context.change_of(&used).max(self.context.change_of(&self.uses.of([first], scope)));
         let is_shared_by_turns = change == Change::WithPoint
             && self.context.change_of(&self.uses.of([end], scope)) == Change::Recurring
@@ -492,12 +529,17 @@ impl ReadMaker<'_> {
         }
         let key: Vec<_> =
             (self.context.constants..scope).map(|slot| used.contains(&slot).then(|| to_slot(slot))).collect();
-        let header = Header { variables: unnamed_variables(key.len() + 1), ..header.clone() };
-        let mut body = body.clone();
-        if *reducer == Reducer::All {
+        let has_rows = header.variables.len() > 1;
+        let (reducer, mut header, mut body) = if has_rows {
+            by_rows(*reducer, header, body)?
+        } else {
+            (*reducer, header.clone(), body.clone())
+        };
+        header.variables = unnamed_variables(key.len() + 1);
+        if reducer == Reducer::All {
             body.formulas.push(LogicFormula::Not(u32::try_from(body.formulas.len() - 1).ok()?));
         }
-        let table = self.table(TableKind::Prefixes(*reducer), header, body);
+        let table = Table { has_rows, ..self.table(TableKind::Prefixes(reducer), header, body) };
         Some(TableRead { steps, table, key, argument: None })
     }
 
@@ -506,7 +548,7 @@ impl ReadMaker<'_> {
         let has_fractions = body.is_value();
         let goal = if has_fractions { Goal::Sum } else { Goal::Count };
         let terms = Scan::new(self.scan.dialect, constants, header, Vec::new(), goal, body);
-        let mut table = Table { kind, terms: Scan { has_fractions, ..terms } };
+        let mut table = Table { kind, terms: Scan { has_fractions, ..terms }, has_rows: false };
         // Routines then enclose the terms, which shows that most of them are no record.
         if matches!(kind, TableKind::Prefixes(Reducer::Min | Reducer::Max)) && table.may_have_fractions() {
             table.terms.goal = Goal::Max;

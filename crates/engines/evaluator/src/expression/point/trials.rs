@@ -12,6 +12,10 @@ use crate::expression::{evaluator::Evaluator, evidence::Evidence, fixed::FixedVa
 const GUESSED_SUM: i128 = 3;
 /// If a point reads some running sums, the others are added up along with them, provided that a term takes at most this.
 pub(crate) const UNREAD_TERM_UNITS_MAX: u64 = 1 << 16;
+/// The cost of exact arithmetic at a point, besides its counted work.
+pub(crate) const EXACT_POINT_UNITS: u64 = 500;
+/// The counted work of a point is divided by this if a routine evaluates it.
+pub(crate) const ROUTINE_SPEEDUP: u64 = 8;
 
 /// Which running sums a point reads, if each of them has a guessed value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,10 +35,21 @@ pub(crate) struct PointTrial {
     /// With the free work for counting primes, so it may exceed the budget.
     pub(crate) spent_units: u64,
     /// Whether every number was an integer of 128 bits.
-    pub(crate) has_only_words: bool,
+    has_only_words: bool,
     pub(crate) coverage: Coverage,
     /// Those of its last loop.
     pub(crate) turns: u64,
+}
+
+impl PointTrial {
+    /// Estimates the time of such a point, in units of work. Signed outcomes depend on this rule.
+    pub(crate) fn estimated_units(&self, has_routine: bool) -> u64 {
+        if has_routine && self.has_only_words {
+            self.spent_units.div_ceil(ROUTINE_SPEEDUP)
+        } else {
+            self.spent_units.saturating_add(EXACT_POINT_UNITS)
+        }
+    }
 }
 
 /// Returns the value of the running sum `index` while its terms are not added up. A point that reads the sum ends with

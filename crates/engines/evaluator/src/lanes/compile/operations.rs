@@ -151,6 +151,7 @@ impl StepEmitter<'_> {
             Operation::FactorialModulo => {
                 self.scalar(ScalarOperation::FactorialModulo, &operands, result.bounds)
             }
+            Operation::Listed(list) => self.scalar(ScalarOperation::Listed(list), &operands, result.bounds),
             Operation::Recall { read, part } => {
                 self.scalar(ScalarOperation::Recall { read, part }, &operands, result.bounds)
             }

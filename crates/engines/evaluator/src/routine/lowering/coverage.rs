@@ -1,23 +1,28 @@
 //! Lets a routine record the coverage that exact arithmetic records. An event of a reducer may happen in a loop, so it
-//! sets a flag, which the end of the routine reads. A routine defers every `%` of a fraction.
+//! sets a flag, which the end of the routine reads. So does a `%` of a fraction.
 
 use expression::Header;
 use job::expressions::{Coverage, HeaderCoverage};
 
-use super::Lowering;
+use super::{Expectation, Lowering};
 use crate::routine::{bounds::IntegerBounds, builder::Bounded, code::Instruction};
 
 impl Lowering<'_> {
-    /// Gives each event of a reducer its flag. The first header is that of the scan, which needs none.
+    /// Gives each event its flag. The first header is that of the scan, which needs none.
     pub(super) fn clear_flags(&mut self) -> Option<()> {
-        for events in HeaderCoverage::all().take(self.headers.len()).skip(1) {
-            for event in [events.reached, events.evaluated] {
-                let flag = self.builder.new_register(IntegerBounds::boolean());
-                self.builder.assign(flag, &Bounded::constant(false))?;
-                self.flags.push((event, flag));
-            }
+        let headers = HeaderCoverage::all().take(self.headers.len()).skip(1);
+        let remainder = (self.expectation >= Expectation::Short).then_some(Coverage::FRACTION_REMAINDER);
+        for event in headers.flat_map(|events| [events.reached, events.evaluated]).chain(remainder) {
+            let flag = self.builder.new_register(IntegerBounds::boolean());
+            self.builder.assign(flag, &Bounded::constant(false))?;
+            self.flags.push((event, flag));
         }
         Some(())
+    }
+
+    /// Returns whether a `%` may have fractions here. The gate is tested before there are flags.
+    pub(super) fn records_fraction_remainders(&mut self) -> bool {
+        self.expects(Expectation::Short) && !self.flags.is_empty()
     }
 
     pub(super) fn set_flag(&mut self, event: Coverage) -> Option<()> {

@@ -1,6 +1,7 @@
 //! Translates fractions to pairs of integers. Every engine can run these instructions.
 
 use expression::{BinaryOperator, Comparison, Function};
+use job::expressions::Coverage;
 use rug::Integer;
 
 use super::{
@@ -94,6 +95,22 @@ impl Lowering<'_> {
             }
             _ => None,
         }
+    }
+
+    pub(super) fn fraction_remainder(&mut self, left: &Fraction, right: &Fraction) -> Option<Fraction> {
+        self.count_units(left.size().remainder_units(right.size()));
+        for Fraction { numerator, denominator } in
+            [left, right].into_iter().filter(|operand| !operand.size().is_integer())
+        {
+            let rest = self.builder.binary(BinaryOperator::Modulo, numerator, denominator)?;
+            let is_fraction = self.builder.compare(Comparison::NotEqual, &rest, &Bounded::constant(0))?;
+            self.only_if(&is_fraction, &mut |lowering| lowering.set_flag(Coverage::FRACTION_REMAINDER))?;
+        }
+        let [first, second] = self.numerators(left, right)?;
+        Some(Fraction {
+            numerator: self.builder.binary(BinaryOperator::Modulo, &first, &second)?,
+            denominator: self.times(&left.denominator, &Self::cofactors(left, right)[0])?,
+        })
     }
 
     pub(super) fn compare_fractions(

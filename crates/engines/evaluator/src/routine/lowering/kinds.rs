@@ -150,6 +150,7 @@ impl Lowering<'_> {
         let has_only_quotients = operands.iter().all(|operand| {
             matches!(operand, StackEntry::Integer(_) | StackEntry::Other(Number::Quotient(..)))
         });
+        let has_real = operands.iter().any(|operand| matches!(operand, StackEntry::Other(Number::Real(_))));
         for operand in operands {
             let StackEntry::Other(number) = operand else { continue };
             let needs_integer = match step {
@@ -158,7 +159,10 @@ impl Lowering<'_> {
                 ) => continue,
                 PostfixStep::Call(function) if function.is_irrational() => continue,
                 PostfixStep::Call(function) => !matches!(function, F::Abs | F::Min | F::Max),
-                // `%` of a fraction is recorded, so it is left to exact arithmetic.
+                PostfixStep::Binary(BinaryOperator::Modulo) if !has_real => {
+                    !self.records_fraction_remainders()
+                }
+                // `%` of a fraction is recorded, and a ball does not show whether it holds one.
                 PostfixStep::Binary(BinaryOperator::Modulo) => {
                     !matches!(number, Number::Real(real) if real.exact.is_none_or(ExactSize::is_integer))
                 }
@@ -194,6 +198,11 @@ impl Lowering<'_> {
         }
         if operator == BinaryOperator::Power {
             return self.power(left, right);
+        }
+        if operator == BinaryOperator::Modulo && !left.is_real() && !right.is_real() {
+            let left = self.fraction(left)?;
+            let right = self.fraction(right)?;
+            return self.fraction_remainder(&left, &right).map(Number::Fraction);
         }
         if self.needs_balls(&left, &right) {
             let left = self.real(left)?;

@@ -19,7 +19,6 @@ use crate::{
 };
 
 /// A term that a loop around it does not change.
-
 #[derive(Clone, Copy)]
 pub(super) struct KeptTerm {
     steps: *const [PostfixStep],
@@ -277,7 +276,9 @@ impl Lowering<'_> {
         }
         if read.as_loop().is_some() && !self.is_in_loop {
             let turns = match read.table.kind {
-                TableKind::Prefixes(reducer) if !reducer.stops_early() => operands.last()?.clone(),
+                TableKind::Prefixes(reducer) if !reducer.stops_early() && !read.table.has_rows => {
+                    operands.last()?.clone()
+                }
                 _ => self.entry_part(number, EntryPart::Turns, operands)?,
             };
             self.observe(&turns)?;

@@ -7,9 +7,9 @@ use crate::{
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
-        code::{Operation, Register},
+        code::{LISTED_VALUES_MAX, Operation, Register},
     },
-    words::{LISTED_VALUE_UNITS, WIDE_STEP_UNITS},
+    words::{self, FactorList, LISTED_VALUE_UNITS, WIDE_STEP_UNITS},
 };
 
 /// Each turn compares its index with that of every item, so exact arithmetic is quicker for a longer list.
@@ -27,6 +27,8 @@ enum ValuesKind {
     Counter,
     /// The counter is an index.
     List(Vec<Number>),
+    /// The counter is an index into the list of this number.
+    Factors(FactorList, Bounded),
     Digits {
         magnitude: Bounded,
         base: Bounded,
@@ -68,8 +70,25 @@ impl Lowering<'_> {
                 })
             }
             Values::Digits { number, base } => self.digits(number, base),
-            Values::List(_) | Values::Divisors(_) | Values::PrimeFactors(_) => None,
+            Values::Divisors(number) => self.factors(FactorList::Divisors, number),
+            Values::PrimeFactors(number) => self.factors(FactorList::PrimeFactors, number),
+            Values::List(_) => None,
         }
+    }
+
+    fn factors(&mut self, list: FactorList, number: &Expression) -> Option<CountedValues> {
+        let number = self.word_term(number.steps())?;
+        let counting = match list {
+            FactorList::Divisors => Function::DivisorCount,
+            FactorList::PrimeFactors => Function::Omega,
+        };
+        // This call defers a number that is no positive word.
+        let length = self.builder.call(counting, std::slice::from_ref(&number))?;
+        let length = self.builder.restricted(&length, &IntegerBounds::new(0, LISTED_VALUES_MAX))?;
+        self.count_units(words::call_units(Function::Totient, number.bounds.bits()));
+        self.count_units(length.bounds.max.to_u64()? * LISTED_VALUE_UNITS);
+        let kind = ValuesKind::Factors(list, number);
+        Some(CountedValues { first: Bounded::constant(0), end: length, includes_end: false, kind })
     }
 
     fn digits(&mut self, number: &Expression, base: &Expression) -> Option<CountedValues> {
@@ -112,6 +131,19 @@ impl Lowering<'_> {
                     self.only_if(&is_current, &mut |lowering| lowering.assign_parts(&targets, item))?;
                 }
                 Some(value)
+            }
+            ValuesKind::Factors(list, number) => {
+                let bounds =
+                    IntegerBounds::new(1, rug::Integer::from(number.bounds.max.clamp_ref(&1, &u64::MAX)));
+                let operation = Operation::Listed(*list);
+                let value = self.builder.compute(
+                    operation,
+                    &[number, counter],
+                    &bounds,
+                    number.is_guessed,
+                    RegisterWidth::I128,
+                )?;
+                Some(value.into())
             }
             ValuesKind::Digits { magnitude, base, weight } => {
                 let weight = self.weight(*weight);

@@ -29,7 +29,7 @@ use crate::{
     cache::ScanCache,
     comparison::{ComparedEvaluator, TableSubject},
     expression::{
-        point::{PointValue, sampled_offset},
+        point::{PointValue, ROUTINE_SPEEDUP, sampled_offset},
         tables::{Page, TableSource, TaskTables, magnitude},
     },
     memo::{MemoPage, PagePlace},
@@ -38,7 +38,7 @@ use crate::{
 /// A task has at most so many tables. The outermost come first.
 const TABLES_MAX: usize = 64;
 /// The estimated work for the entries up to the end of a level, times the factor of work.
-const LEVEL_UNITS_MAX: u64 = 2 * WORK_UNITS_MAX;
+const LEVEL_UNITS_MAX: u64 = 4 * WORK_UNITS_MAX;
 /// A function has no level whose values take more memory, since the memo would keep forgetting them.
 const LEVEL_BYTES_MAX: u64 = 8 << 20;
 /// A prefix may have this many terms for each unit of a point's scale.
@@ -48,10 +48,6 @@ const SAMPLED_SHARE: u64 = 16;
 const SAMPLES_MAX: u64 = 64;
 /// Routines leave a costlier term to exact arithmetic.
 const ROUTINE_UNITS_MAX: u64 = 1 << 22;
-/// The counted work of a term is divided by this if a routine computes it.
-const ROUTINE_SPEEDUP: u64 = 16;
-/// The cost of any other term, besides its counted work.
-const EXACT_TERM_UNITS: u64 = 500;
 /// The number of locks of a table. A key chooses its lock, so threads can compute different keys at the same time.
 const KEY_LOCKS: usize = 64;
 
@@ -93,6 +89,7 @@ impl<'s> TableSources<'_, 's> {
             positions: positions.unwrap_or(u64::MAX),
             start: magnitude(scan.point_at(0)),
             own: None,
+            needs_turns: false,
         }
     }
 
@@ -114,7 +111,13 @@ impl<'s> TableSources<'_, 's> {
                 format!("{:?}", (statement.text(), request, agree_digits, work, answers, number, part));
             Digest::of(Domain::Values, described.as_bytes())
         };
-        let inner = TaskTables { sources: sources.clone(), positions: 0, start: 0, own: Some(table.kind) };
+        let inner = TaskTables {
+            sources: sources.clone(),
+            positions: 0,
+            start: 0,
+            own: Some(table.kind),
+            needs_turns: table.kind == TableKind::Function || table.has_rows,
+        };
         let control = self.evaluator.control();
         let quick_units = if table.terms.has_limit() { WORK_UNITS_MAX } else { RANGE_VALUE_WORK_UNITS_MAX };
         let rules = StageRules { uses_routines: self.uses_routines, point_units: ROUTINE_UNITS_MAX, control };
@@ -223,11 +226,7 @@ impl TableComputer<'_> {
             let Some(mut carried) = self.stage.evaluator.starts_at(&point)? else { return Ok(None) };
             let units = (affordable - total).saturating_mul(ROUTINE_SPEEDUP).min(self.quick_budget);
             let term = self.stage.evaluator.term(&point, &mut carried, units)?;
-            total += if has_kernel && term.has_only_words && term.spent_units <= ROUTINE_UNITS_MAX / 2 {
-                term.spent_units / ROUTINE_SPEEDUP + 1
-            } else {
-                term.spent_units + EXACT_TERM_UNITS
-            };
+            total += term.estimated_units(has_kernel && term.spent_units <= ROUTINE_UNITS_MAX / 2).max(1);
             let bytes =
                 if let Ok(PointValue::Number(value)) = &term.value { value.owned_bytes() as u64 } else { 0 };
             let is_too_large = self.table.kind == TableKind::Function && bytes * length > LEVEL_BYTES_MAX;

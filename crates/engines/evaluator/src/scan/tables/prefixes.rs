@@ -26,7 +26,7 @@ use crate::{
     },
     lanes::NO_TERM,
     memo::{MemoPage, PagePlace},
-    routine::PointRun,
+    routine::{PackedEntry, PointRun},
     scan::running::EXACT_SUM_BITS,
 };
 
@@ -46,6 +46,7 @@ const DISTINCT_TERM_BYTES: usize = 32;
 struct PrefixState {
     reducer: Reducer,
     count: u64,
+    turns: u64,
     /// `None` while the reducer has no value.
     value: Option<FixedValue>,
     coverage: Coverage,
@@ -82,6 +83,8 @@ struct RoutineTerms {
     point: Vec<i128>,
     /// Balls, if the reducer seeks a real record.
     terms: Vec<i128>,
+    /// Those of each row. Empty if the terms are no rows, so that each is one turn.
+    turns: Vec<u64>,
     /// The offsets of the terms that need exact arithmetic, ascending.
     open: Vec<u32>,
 }
@@ -126,6 +129,7 @@ impl TableComputer<'_> {
         let state = Arc::new(PrefixState {
             reducer,
             count: 0,
+            turns: 0,
             value: value.filter(|_| carried.is_some()),
             coverage: evaluator.header_coverage(),
             has_ended: carried.is_none(),
@@ -149,15 +153,17 @@ impl TableComputer<'_> {
         let length = length.min(PAGE_ENTRIES_MAX).min(level_of(first).end - first);
         let terms = self.routine_terms(&mut state, key, length)?;
         let mut coverage = Changes::constant(state.coverage);
-        let has_words = terms.open.is_empty() && !self.table.terms.seeks_real_record();
+        let mut turns = Vec::new();
+        let has_words =
+            terms.open.is_empty() && !self.table.has_rows && !self.table.terms.seeks_real_record();
         let values = if let Some(words) = has_words.then(|| state.add_words(&terms.terms)).flatten() {
             PageValues::Words(words)
         } else {
-            let values = self.add_terms(&mut state, terms, wanted, &mut coverage)?;
+            let values = self.add_terms(&mut state, terms, wanted, &mut coverage, &mut turns)?;
             PageValues::of(values, &(first..state.count + 1))
         };
-        let entries =
-            Arc::new(Page { indices: first..state.count + 1, values, coverage, turns: PageTurns::Index });
+        let turns = if self.table.has_rows { PageTurns::Each(turns) } else { PageTurns::Index };
+        let entries = Arc::new(Page { indices: first..state.count + 1, values, coverage, turns });
         Ok(PrefixPage { entries, start: Arc::clone(start), end: Arc::new(state) })
     }
 
@@ -180,7 +186,9 @@ impl TableComputer<'_> {
                 self.stage.tiers(&runs).overwrite_terms(&runs, &mut terms, &self.stage.evaluator)?;
             if length == 1 || settled.totals.coverage.0 & !state.coverage.0 == 0 {
                 state.coverage |= settled.totals.coverage;
-                return Ok(RoutineTerms { point, terms, open: settled.set_aside });
+                let turns =
+                    if self.table.has_rows { unpack_rows(state.reducer, &mut terms) } else { Vec::new() };
+                return Ok(RoutineTerms { point, terms, turns, open: settled.set_aside });
             }
             length /= 2;
         }
@@ -193,8 +201,9 @@ impl TableComputer<'_> {
         terms: RoutineTerms,
         wanted: u64,
         coverage: &mut Changes<Coverage>,
+        row_turns: &mut Vec<i64>,
     ) -> Result<Changes<Option<FixedValue>>, Cancelled> {
-        let RoutineTerms { mut point, terms, open } = terms;
+        let RoutineTerms { mut point, terms, turns, open } = terms;
         let began = Instant::now();
         let last = point.len() - 1;
         let first = point[last];
@@ -215,9 +224,11 @@ impl TableComputer<'_> {
                     ControlFlow::Break(()) => break,
                 }
             } else {
+                state.turns += turns.get(offset as usize).unwrap_or(&1);
                 (word != NO_TERM && !has_balls).then_some(FixedValue::Word(word))
             };
             state.count += 1;
+            row_turns.extend(self.table.has_rows.then_some(state.turns.cast_signed()));
             let may_change = term.is_some() || state.has_ended || offset == 0;
             if let Some(term) = term {
                 state.add(term, point[last], self.stage.evaluator.precision_bits(), self.work);
@@ -246,10 +257,12 @@ impl TableComputer<'_> {
         let evaluator = &self.stage.evaluator;
         let header = &self.table.terms.header;
         if header.filter.is_none()
+            && !self.table.has_rows
             && header.recurrence.is_none()
             && let Some(term) = evaluator.quick_term(point)
         {
             evaluator.control().check()?;
+            state.turns += 1;
             state.coverage |= evaluator.body_coverage();
             return Ok(ControlFlow::Continue(Some(
                 Rational::from((term.numerator, term.denominator)).into(),
@@ -259,6 +272,11 @@ impl TableComputer<'_> {
         for units in [self.quick_budget, self.term_budget()] {
             let mut carried = state.carried.clone();
             let term = evaluator.term(point, &mut carried, units)?;
+            let turns = match term.value {
+                _ if !self.table.has_rows => 1,
+                Ok(PointValue::Filtered) => 0,
+                _ => term.turns,
+            };
             let value = match term.value {
                 Ok(PointValue::Filtered | PointValue::Boolean(false)) => None,
                 Ok(PointValue::Boolean(true)) => Some(FixedValue::Word(1)),
@@ -266,6 +284,7 @@ impl TableComputer<'_> {
                 _ if is_needed => continue,
                 _ => return Ok(ControlFlow::Break(())),
             };
+            state.turns += turns;
             state.carried = carried;
             state.coverage |= term.coverage;
             return Ok(ControlFlow::Continue(value));
@@ -273,6 +292,17 @@ impl TableComputer<'_> {
         state.end_with(None);
         Ok(ControlFlow::Continue(None))
     }
+}
+
+/// Replaces each [packed entry](PackedEntry) by its term, and returns the turns of each.
+fn unpack_rows(reducer: Reducer, rows: &mut [i128]) -> Vec<u64> {
+    let mut turns = vec![0; rows.len()];
+    for (row, turns) in rows.iter_mut().zip(&mut turns).filter(|(row, _)| **row != NO_TERM) {
+        let entry = PackedEntry::of(*row);
+        *turns = entry.turns;
+        *row = if reducer.has_boolean_body() && entry.value == 0 { NO_TERM } else { entry.value };
+    }
+    turns
 }
 
 fn may_be_record(reducer: Reducer, term: Ball, record: Option<Ball>) -> bool {
@@ -286,10 +316,10 @@ impl PrefixPage {
         if self.entries.indices.contains(&index) {
             return Some(Arc::clone(&self.entries));
         }
-        let PrefixState { count, ref value, coverage, has_ended, .. } = *self.end;
+        let PrefixState { count, turns, ref value, coverage, has_ended, .. } = *self.end;
         let level = level_of(index);
         has_ended.then(|| {
-            Arc::new(Page::uniform(level.start.max(count)..level.end, value.clone(), coverage, count))
+            Arc::new(Page::uniform(level.start.max(count)..level.end, value.clone(), coverage, turns))
         })
     }
 }
@@ -332,6 +362,7 @@ impl PrefixState {
         }?;
         self.value = Some(FixedValue::Word((*words.last()?).into()));
         self.count += words.len() as u64;
+        self.turns = self.count;
         Some(words)
     }
 
