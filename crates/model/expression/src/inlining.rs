@@ -157,7 +157,7 @@ fn is_cheap(term: &Expression) -> bool {
     term.steps.len() <= REPEATED_STEPS_MAX && term.steps.iter().all(is_linear)
 }
 
-fn is_always_defined(term: &Expression) -> bool {
+pub(crate) fn is_always_defined(term: &Expression) -> bool {
     use BinaryOperator as B;
     term.steps.iter().all(|step| {
         matches!(

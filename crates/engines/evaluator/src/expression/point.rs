@@ -343,7 +343,10 @@ impl<'s> PointEvaluator<'s> {
             Err(EvalStop::Refused(refusal)) => missing_sum_index(refusal).is_none(),
             Err(EvalStop::Cancelled(_)) => false,
         };
-        match may_gain.then(|| self.run(&mut self.attempting_evaluator(attempt), attempt)) {
+        // A sample reads the tables, so it cannot tell whether many points can afford their written terms.
+        let loan = if self.has_few_points() { self.loan(attempt.point)? } else { None };
+        let written = &PointAttempt { units: loan.unwrap_or(attempt.units), ..*attempt };
+        match may_gain.then(|| self.run(&mut self.attempting_evaluator(written), written)) {
             None => outcome,
             Some(Err(EvalStop::Refused(refusal))) if missing_sum_index(&refusal).is_none() => outcome,
             Some(written) => written,

@@ -390,15 +390,16 @@ fn sums_that_are_hardly_read_are_not_carried() {
 
 /// The division by zero is well within the budget, so only an early request does not meet it.
 #[test]
-fn a_sample_shares_a_reducer_whose_scan_rounds_nothing() {
+fn a_sample_shares_a_count_of_fewer_points_than_other_reducers() {
     let is_requested = |reducer: &str, version| {
         let text = reducer.replace('H', "n in 2..=10^6").replace('T', "ln(n) / (30000 - n)");
         let rules = AnswerRules { answers: version, ..AnswerRules::newest(30) };
         matches!(answer_knowing(&text, rules, &[], &Control::default()).unwrap(), Answer::Needs(_))
     };
-    for reducer in ["count(H: T > 1) / 10^6", "max(H: T)", "1 + sum(H: floor(T))"] {
-        assert!(is_requested(reducer, Version::Ninth), "{reducer}");
-        assert!(!is_requested(reducer, Version::Eighth), "{reducer}");
+    assert!(is_requested("count(H: T > 1) / 10^6", Version::Ninth));
+    assert!(!is_requested("count(H: T > 1) / 10^6", Version::Eighth));
+    // Their scans would round real terms, and refuse very long ones.
+    for reducer in ["max(H: T)", "1 + sum(H: floor(T))"] {
+        assert!(!is_requested(reducer, Version::Ninth), "{reducer}");
     }
-    assert!(!is_requested("sum(H: T)", Version::Ninth));
 }

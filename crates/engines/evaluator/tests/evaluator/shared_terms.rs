@@ -56,7 +56,7 @@ fn points_share_the_prefixes_of_every_reducer() {
             3000,
         ),
         ("find n in 1..=10^5: sum(k in 1..=n, d in divisors(k): totient(d)) == n*(n + 1)/2", 100_000),
-        ("find n in 1..=10^5: exists(a in 1..=n if a % 2 == 1, b in 1..=a: a * b == 3001 * 2999)", 97_000),
+        ("find n in 1..=10^5: exists(a in 1..=n if is_prime(a), b in 1..=a: a * b == 3001 * 2999)", 97_000),
     ]);
 }
 
@@ -72,6 +72,10 @@ fn points_share_constants_and_functions() {
         ("find n in 1..=100: all(k in 1..=10^4: k < count(j in 1..=10^5: j % n == 0))", 9),
         ("find n in 1..=3: first(m in 1..: count(k in 1..=m: k % n == 0) == 10^4) == n * 10^4", 3),
         ("find n in 2900..=3000: n * partitions(n) == sum(k in 1..=n: sigma(k) * partitions(n - k))", 101),
+        (
+            "let f(m) = count(a in 0..=m if 60 % a == 0, b in 1..=a: b == 1): find n in 1..=10^6: f(n % 1000) == 12",
+            940_000,
+        ),
         ("find n in 2..=200: sum(k in 0..n: binomial(n, k) * bernoulli(k)) == 0", 199),
         (
             "let c(m) = binomial(2*m, m)/(m + 1): find n in 0..=300: sum(k in 0..=n: c(k) * c(n - k)) == c(n + 1)",
@@ -103,6 +107,14 @@ fn a_term_that_leaves_its_loop_stays_lazy() {
 #[test]
 fn a_point_that_an_enclosed_entry_leaves_open_is_evaluated_as_written() {
     assert_hits(&[("find n in 1..=9: sum(k in 1..=2*n: exp(-k^2)) < sum(k in 1..=2*n + 1: exp(-k^2))", 9)]);
+}
+
+#[test]
+fn one_of_few_points_borrows_the_work_for_a_fraction_that_its_table_has_rounded() {
+    assert_hits(&[(
+        "find n in 1..=60: n < 60 or denominator(sum(a in 1..=n, b in 1..=a: 1/(a^40 + b))) > 1",
+        60,
+    )]);
 }
 
 #[test]

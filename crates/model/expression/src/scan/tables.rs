@@ -21,6 +21,7 @@ use crate::{
     BinaryOperator, Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer,
     Slot, Term, Values,
     folding::{fold, fold_constants},
+    inlining::is_always_defined,
     parts::forms_outside_limits,
     split_last_operand,
 };
@@ -296,6 +297,8 @@ fn by_rows(reducer: Reducer, header: &Header, body: &Expression) -> Option<(Redu
         Reducer::Sum | Reducer::Product | Reducer::Exists | Reducer::All => reducer,
         Reducer::Min | Reducer::Max | Reducer::First | Reducer::Last | Reducer::CountDistinct => return None,
     };
+    // An undefined guard refuses no empty row, but as a filter it would end the table.
+    header.variables[1].guard.iter().all(is_always_defined).then_some(())?;
     let mut inner = header.clone();
     let variables = vec![inner.variables.remove(0)];
     let outer = Header { variables, filter: inner.variables[0].guard.take(), recurrence: None };

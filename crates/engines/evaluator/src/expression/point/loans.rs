@@ -41,8 +41,7 @@ impl PointEvaluator<'_> {
         let Some(lenders) = self.lenders.as_ref().filter(|_| self.rules.point_units < units) else {
             return Ok(None);
         };
-        // So few points cannot take long together.
-        if self.rules.point_units > rules.budget_units(RANGE_VALUE_WORK_UNITS_MAX) {
+        if self.has_few_points() {
             return Ok(Some(units));
         }
         let Some(values) = self.defined_values(&[])? else { return Ok(None) };
@@ -61,6 +60,11 @@ impl PointEvaluator<'_> {
             }
         }
         Ok(None)
+    }
+
+    /// So few points cannot take long together, even if all borrow.
+    pub(super) fn has_few_points(&self) -> bool {
+        self.rules.point_units > self.rules.answers.budget_units(RANGE_VALUE_WORK_UNITS_MAX)
     }
 
     /// Samples the points at the first `length` values of the first variable.

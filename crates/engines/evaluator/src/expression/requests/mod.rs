@@ -6,7 +6,7 @@
 //! - when the budget runs out in it, or its length alone shows that it will;
 //! - when the budget runs out after it, and it is the outermost reducer that has taken the most;
 //! - when a sample shows that clearly, for a reducer of at least 2^20 points. From version 9 of answers, 2^14 points are
-//!   enough if it has no `with`, and is neither a product nor a sum that may have fractions;
+//!   enough for a `count` without `with`, since its scan neither rounds nor limits the result;
 //! - after a short try, for a `first`, `exists` or `all` of at least 2^14 points without `with`, and for a reducer with
 //!   running sums of integers, unless its own terms may be fractions or it is a product.
 //!
@@ -42,7 +42,7 @@ use super::{
 const FEW_POINTS_MAX: u64 = 16;
 /// The cost of a reducer is estimated from a sample only if it has at least this many points.
 const SAMPLED_POINTS_MIN: u64 = 1 << 20;
-/// The same threshold for a reducer that stops early, or whose scan keeps an exact result exact.
+/// The same threshold for a reducer that stops early, and for a `count`.
 const TRIED_POINTS_MIN: u64 = 1 << 14;
 /// The sample of the latter has at least so many points, since the first few may be the costliest.
 const SHORT_SAMPLE_POINTS_MIN: u64 = 256;
@@ -304,17 +304,17 @@ impl<'a> LineRequests<'a> {
         } else {
             exceeds(2) && candidate.progress.points >= SAMPLED_POINTS_MIN
         };
-        let is_costly = exceeds(1)
+        let is_long_count = candidate.site.reducer == Reducer::Count
+            && candidate.site.header.recurrence.is_none()
+            && exceeds(1)
             && candidate.progress.points >= TRIED_POINTS_MIN
             && candidate.progress.passed >= SHORT_SAMPLE_POINTS_MIN;
         if spent >= Self::LOOK_UNITS / 2 {
             let is_wanted = |scan: &Scan| {
                 // A scan rounds fractions, and limits a product more tightly.
                 let is_lossless = !scan.has_fractions && scan.goal != Goal::Product;
-                let stays_exact = (is_lossless || matches!(scan.goal, Goal::Min | Goal::Max))
-                    && scan.header.recurrence.is_none();
                 (scan.passes() == Passes::RunningSums && (is_lossless || !self.rules.answers.has_lazy_sums()))
-                    || (is_costly && stays_exact && scan.dialect.has_general_rewrites())
+                    || (is_long_count && scan.dialect.has_general_rewrites())
                     || (is_long
                         && (scan.header.recurrence.is_none() || !candidate.site.reducer.stops_early()))
             };
