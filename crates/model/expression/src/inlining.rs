@@ -13,6 +13,7 @@ use crate::{
     BinaryOperator, Expression, Form, Function, Header, KernelObstacle, LogicFormula, PostfixStep, Scan,
     Term,
     dividend::has_growth,
+    parts::is_always_defined,
     scan::scopes::{body_scope, form_parts, header_parts},
 };
 
@@ -155,19 +156,6 @@ fn is_cheap(term: &Expression) -> bool {
         _ => false,
     };
     term.steps.len() <= REPEATED_STEPS_MAX && term.steps.iter().all(is_linear)
-}
-
-pub(crate) fn is_always_defined(term: &Expression) -> bool {
-    use BinaryOperator as B;
-    term.steps.iter().all(|step| {
-        matches!(
-            step,
-            PostfixStep::Integer(_)
-                | PostfixStep::Variable(_)
-                | PostfixStep::Negate
-                | PostfixStep::Binary(B::Add | B::Subtract | B::Multiply)
-        )
-    })
 }
 
 /// Returns whether every evaluation of `expression` reads `slot`.

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use crate::{Expression, Form, Header, LogicFormula, PostfixStep, Values};
+use crate::{BinaryOperator, Expression, Form, Header, LogicFormula, PostfixStep, Values};
 
 /// Appends all expressions within these, breadth first. The body of a function comes once, however often it is called.
 pub(crate) fn with_inner(found: Vec<&Expression>) -> Vec<&Expression> {
@@ -166,4 +166,18 @@ impl Expression {
         });
         self.steps().len() - filters.count() + tests.count()
     }
+}
+
+/// Returns whether all its terms are polynomials, so that no value of a variable leaves one undefined.
+pub(crate) fn is_always_defined(term: &Expression) -> bool {
+    use BinaryOperator as B;
+    term.steps.iter().all(|step| {
+        matches!(
+            step,
+            PostfixStep::Integer(_)
+                | PostfixStep::Variable(_)
+                | PostfixStep::Negate
+                | PostfixStep::Binary(B::Add | B::Subtract | B::Multiply)
+        )
+    })
 }

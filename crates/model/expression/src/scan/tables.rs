@@ -21,8 +21,7 @@ use crate::{
     BinaryOperator, Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer,
     Slot, Term, Values,
     folding::{fold, fold_constants},
-    inlining::is_always_defined,
-    parts::forms_outside_limits,
+    parts::{forms_outside_limits, is_always_defined},
     split_last_operand,
 };
 
