@@ -20,6 +20,7 @@ use crate::{
     ball::Ball,
     expression::MixedEvidence,
     routine::{ChecksumKind, PointRun, PointTotals},
+    sieve::with_newer_instructions,
 };
 
 /// Takes a value to its second limb, and to its sign.
@@ -200,8 +201,10 @@ impl<'a> PointBlock<'a, '_> {
                     self.runner.memory.words(*limb, self.lanes + count)[self.lanes..].iter().zip(packed)
                 };
                 let first = placed.run.first;
-                words(&last[0])
-                    .for_each(|(word, offset)| word.set((first as i64).wrapping_add((*offset).into())));
+                let lowest = words(&last[0]);
+                with_newer_instructions(move || {
+                    lowest.for_each(|(word, offset)| word.set((first as i64).wrapping_add((*offset).into())));
+                });
                 for (limb, shift) in last[1..].iter().zip(HIGHER_LIMB_SHIFTS) {
                     words(limb)
                         .for_each(|(word, offset)| word.set(((first + i128::from(*offset)) >> shift) as i64));

@@ -17,7 +17,7 @@ const PATTERN_END: usize = 170;
 const PATTERN_BYTES_MIN: usize = 1 << 9;
 const PATTERN_BYTES_MAX: usize = 1 << 15;
 const SEGMENT_BYTES: usize = 24 << 10;
-const SEGMENTED_END: usize = 6 << 10;
+const SEGMENTED_END: usize = 10 << 10;
 /// The primes that have few multiples are taken in groups of this size.
 const GROUP_PRIMES: usize = 256;
 const SPARE_BYTES: usize = 8;
@@ -222,20 +222,19 @@ impl Wheel {
         let mut words = vec![0_u64; (length + 1).next_multiple_of(PERIOD)];
         bytes.resize(words.len() / PERIOD * 64, 0);
         for (bytes, words) in bytes.as_chunks::<64>().0.iter().zip(words.as_chunks_mut::<PERIOD>().0) {
-            let mut fours = [0; 18];
-            for (four, bytes) in fours.iter_mut().zip(bytes.as_chunks::<4>().0) {
-                *four = bytes
-                    .iter()
-                    .rev()
-                    .fold(0, |bits, byte| bits << PERIOD | u64::from(periods[usize::from(*byte)]));
+            // Eight bytes give as many bytes as a period has terms. The next eight overwrite the zeros behind those.
+            let mut spread = [0; 7 * PERIOD_MAX + size_of::<u128>()];
+            for (number, eight) in bytes.as_chunks::<8>().0.iter().enumerate() {
+                let half = |four: &[u8]| {
+                    four.iter()
+                        .rev()
+                        .fold(0, |bits, byte| bits << PERIOD | u64::from(periods[usize::from(*byte)]))
+                };
+                let bits = u128::from(half(&eight[..4])) | u128::from(half(&eight[4..])) << (4 * PERIOD);
+                spread[number * PERIOD..][..size_of::<u128>()].copy_from_slice(&bits.to_le_bytes());
             }
-            for (index, word) in words.iter_mut().enumerate() {
-                let width = 4 * PERIOD;
-                let at = 64 * index / width;
-                let shift = 64 * index % width;
-                *word = fours[at] >> shift
-                    | fours[at + 1] << (width - shift)
-                    | fours[at + 2].unbounded_shl((2 * width - shift) as u32);
+            for (word, bytes) in words.iter_mut().zip(spread.as_chunks::<8>().0) {
+                *word = u64::from_le_bytes(*bytes);
             }
         }
         for index in 0..length {

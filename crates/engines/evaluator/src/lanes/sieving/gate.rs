@@ -7,7 +7,7 @@ use super::{
     span::{ArgumentSpan, PRIME_ARGUMENTS},
     windows::{Demand, PrimeRequest, WindowSource},
 };
-use crate::sieve::PrimeWindow;
+use crate::sieve::{PrimeWindow, with_newer_instructions};
 
 /// The candidates among this many terms are listed at a time.
 const LISTED_TERMS: usize = 1 << 13;
@@ -99,9 +99,12 @@ impl GateCandidates {
             self.indices.start += count;
             window.list(start..start + count, offsets);
         }
-        for offset in offsets {
-            *offset = self.origin.wrapping_add(offset.wrapping_mul(self.factor));
-        }
+        let Self { origin, factor, .. } = *self;
+        with_newer_instructions(move || {
+            for offset in offsets {
+                *offset = origin.wrapping_add(offset.wrapping_mul(factor));
+            }
+        });
         count > 0
     }
 }
