@@ -22,7 +22,7 @@ endif
 
 .DEFAULT_GOAL := help
 
-.PHONY: help demo page quick test ci remaining-tests test-long test-platforms check build packages test-packages bench bench-peers clean format-check clippy doc optional-checks python \
+.PHONY: help demo page quick test ci remaining-tests test-long test-platforms check build packages windows-zip test-packages bench bench-peers clean format-check clippy doc optional-checks python \
 	javascript browser test-programs python-runtime test-runtime bench-python bench-shards bench-analysis manual
 
 help: ## list these commands
@@ -53,11 +53,20 @@ python-runtime: ## CPython for the sandbox, which Python jobs need; the first bu
 # A profile inherits the levels of single crates from `release`; this flag overrides them all.
 OPTIMISE_ALL := --config 'target."cfg(all())".rustflags = ["-Copt-level=3"]'
 
-# QUORATE_PROGRAMS=DIR takes the finished programs in that folder, and builds none.
+# QUORATE_PROGRAMS=DIR takes the finished programs in that folder, and builds none. WINDOWS=yes adds the zip.
 packages: python-runtime ## a Debian package, a tarball and a wheel, with the executables and the Python runtime, in target/packages
 	@scripts/setup packages
 	$(if $(QUORATE_PROGRAMS),,$(CARGO) build --profile dist --locked $(EXECUTABLES) $(OPTIMISE_ALL))
 	packages/make $(or $(QUORATE_PROGRAMS),$(TARGET)/dist) $(PYTHON_RUNTIME)
+	$(if $(filter yes,$(WINDOWS)),@$(MAKE) --no-print-directory windows-zip)
+
+WINDOWS_TARGET := x86_64-pc-windows-gnu
+
+windows-zip: ## on Debian: a zip with coordinator.exe and worker.exe, in target/packages
+	@scripts/setup windows
+	scripts/cross-cargo $(WINDOWS_TARGET) build --profile dist --bins --features quorate-arithmetic/cross-gmp \
+		$(addprefix --package quorate-,arithmetic coordinator worker) $(OPTIMISE_ALL)
+	python3 -B packages/make_zip.py $(TARGET)/platforms/$(WINDOWS_TARGET)/dist $(TARGET)/packages
 
 SKIPPED := $(TARGET)/test-packages/skipped
 
@@ -149,11 +158,12 @@ test-long: ## the tests that take minutes, and many more random cases with a new
 	@$(MAKE) --no-print-directory $(ARB)/installed test-runtime test-programs
 	@CARGO="$(CARGO)" ARB_PYTHON="$(abspath $(ARB))/venv/bin/python" $(TEST_ENVIRONMENT) scripts/test-long
 
-test-platforms: ## on x86 Debian: type-check for Apple Silicon, and run the arithmetic and a worker for ARM Linux under qemu
+# PLATFORMS=windows or PLATFORMS=arm runs one part.
+test-platforms: ## on x86 Debian: test Windows under wine and ARM Linux under qemu, and type-check for Apple Silicon
 	@scripts/setup ci
 	@scripts/setup platforms
 	@$(MAKE) --no-print-directory test-programs
-	@$(TEST_ENVIRONMENT) scripts/test-platforms
+	@$(TEST_ENVIRONMENT) scripts/test-platforms $(PLATFORMS)
 
 check: format-check clippy doc optional-checks python javascript ## formatting, lints, documentation, licences and advisories
 

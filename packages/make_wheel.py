@@ -12,24 +12,23 @@ import hashlib
 import os
 import platform
 import re
-import stat
 import subprocess
-import time
 import tomllib
-import zipfile
 from pathlib import Path
 from typing import Any
+
+from archives import files_below, write_zip
 
 CLIENT = Path(__file__).resolve().parent.parent / "clients" / "python"
 # On most architectures pip knows no older tag.
 OLDEST_GLIBC = (2, 17)
 # Versions that have a name, and the release that brought each.
 NAMED_VERSIONS = {"ABI_DT_RELR": "2.36"}
-
-
-def files_below(folder: Path, prefix: str) -> dict[str, bytes]:
-    files = [file for file in sorted(folder.rglob("*")) if file.is_file() and "__pycache__" not in file.parts]
-    return {f"{prefix}/{file.relative_to(folder).as_posix()}": file.read_bytes() for file in files}
+# Of GMP and MPFR, of the Python runtime, and of the crates that deny.toml admits.
+BUNDLED_LICENCES = (
+    "LGPL-3.0-or-later AND Python-2.0 AND bzip2-1.0.6 AND Zlib AND MIT AND Apache-2.0 AND Apache-2.0 WITH LLVM-exception"
+    " AND BSD-2-Clause AND BSD-3-Clause AND ISC AND Unicode-3.0"
+)
 
 
 def glibc_release(version: str) -> tuple[int, int]:
@@ -54,10 +53,12 @@ def metadata(project: dict[str, Any]) -> bytes:
         extras += f"Provides-Extra: {extra}\n"
         extras += "".join(f'Requires-Dist: {requirement}; extra == "{extra}"\n' for requirement in requirements)
     return (
-        "Metadata-Version: 2.1\n"
+        "Metadata-Version: 2.4\n"
         f"Name: {project['name']}\n"
         f"Version: {project['version']}\n"
         f"Summary: {project['description']}\n"
+        f"License-Expression: ({project['license']}) AND {BUNDLED_LICENCES}\n"
+        "License-File: LICENSE\n"
         f"Requires-Python: {project['requires-python']}\n"
         f"{extras}"
         "Description-Content-Type: text/markdown\n\n"
@@ -86,18 +87,11 @@ def main() -> None:
     files = files_below(CLIENT / "src" / "quorate", "quorate")
     files |= files_below(arguments.prefix / "bin", scripts)
     files |= files_below(arguments.prefix / "lib" / "quorate", f"{release}.data/data/lib/quorate")
-    files[f"{info}/LICENSE"] = (arguments.prefix / "share" / "doc" / "quorate" / "copyright").read_bytes()
+    files[f"{info}/licenses/LICENSE"] = (arguments.prefix / "share" / "doc" / "quorate" / "copyright").read_bytes()
     files[f"{info}/METADATA"] = metadata(project)
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: quorate\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
     files[f"{info}/RECORD"] = record(files, f"{info}/RECORD")
-
-    date = time.gmtime(int(os.environ["SOURCE_DATE_EPOCH"]))[:6]
-    with zipfile.ZipFile(arguments.out / f"{release}-{tag}.whl", "w") as wheel:
-        for name, content in files.items():
-            entry = zipfile.ZipInfo(name, date)
-            mode = 0o755 if name.startswith(scripts) else 0o644
-            entry.external_attr = (stat.S_IFREG | mode) << 16
-            wheel.writestr(entry, content, zipfile.ZIP_DEFLATED)
+    write_zip(arguments.out / f"{release}-{tag}.whl", files, lambda name: name.startswith(scripts))
 
 
 if __name__ == "__main__":

@@ -81,7 +81,7 @@ fn the_wheel_is_tagged_with_the_newest_glibc_that_an_executable_needs() {
             echo 'void f(void) {}' | cc -xc - -shared -nostdlib -Wl,--version-script=versions -o libf.so
             echo 'void f(void); void _start(void) { f(); }' | cc -xc - -nostdlib -L. -lf -o "bin/$version"
         done
-        SOURCE_DATE_EPOCH=1700000000 python3 "$0/make_wheel.py" . . && ls *.whl && rm *.whl"#;
+        SOURCE_DATE_EPOCH=1700000000 python3 -B "$0/make_wheel.py" . . && ls *.whl && rm *.whl"#;
     let wheel_after_adding = |versions: &[&str]| {
         succeeds(&run(Command::new("sh").args(["-ec", script, PACKAGES]).args(versions).current_dir(&folder)))
     };

@@ -11,6 +11,7 @@ use crate::{
 
 /// The allowed dependencies of each workspace package. The permission is transitive.
 const ARROWS: &[(&str, Uses)] = &[
+    ("quorate-system", Uses::Below(&[])),
     ("quorate-wire", Uses::Below(&[])),
     ("quorate-expression", Uses::Below(&[])),
     ("quorate-commit", Uses::Below(&[])),
@@ -22,7 +23,7 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-shards", Uses::Below(&["quorate-wire"])),
     ("quorate-timeline", Uses::Below(&["quorate-wire"])),
     ("quorate-simulator", Uses::Below(&["quorate-driver", "quorate-roles"])),
-    ("quorate-arithmetic", Uses::Below(&["quorate-job"])),
+    ("quorate-arithmetic", Uses::Below(&["quorate-job", "quorate-system"])),
     ("quorate-digits", Uses::Below(&["quorate-evaluator"])),
     ("quorate-analysis", Uses::Below(&["quorate-job"])),
     ("quorate-reference", Uses::Below(&["quorate-analysis"])),
@@ -30,8 +31,8 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-screening", Uses::Below(&["quorate-arithmetic"])),
     ("quorate-compute", Uses::Below(&["quorate-digits"])),
     ("quorate-gpu", Uses::Below(&["quorate-compute", "quorate-screening"])),
-    ("quorate-transport", Uses::Below(&["quorate-wire"])),
-    ("quorate-user-files", Uses::Below(&["quorate-job"])),
+    ("quorate-transport", Uses::Below(&["quorate-wire", "quorate-system"])),
+    ("quorate-user-files", Uses::Below(&["quorate-job", "quorate-system"])),
     ("quorate-cli", Uses::Below(&["quorate-user-files"])),
     ("quorate-journal", Uses::Below(&["quorate-wire"])),
     ("quorate-ledger", Uses::Below(&["quorate-record", "quorate-transport", "quorate-journal"])),

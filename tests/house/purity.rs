@@ -86,7 +86,9 @@ const DENIED_PATHS: &[&str] = &[
 const DENIED_MACROS: &[&str] = &["println", "print", "eprintln", "eprint", "thread_local"];
 
 /// The only places that may contain `unsafe`. A lint requires a `SAFETY` comment on each use.
-const UNSAFE_ALLOWED_IN: [&str; 4] = [
+const UNSAFE_ALLOWED_IN: [&str; 6] = [
+    "crates/base/system/src/unix/",
+    "crates/base/system/src/windows/",
     "crates/engines/",
     "sandbox/src/compiler.rs",
     "sandbox/src/prepared_state.rs",

@@ -607,7 +607,7 @@ fn an_unknown_purpose_is_refused() {
     assert!(
         !result.succeeded
             && result.stderr.contains(
-                "usage: scripts/setup build|lints|test|ci|python|tint|pari|drivers|peers|packages|schedulers|platforms (got 'everything')"
+                "usage: scripts/setup build|lints|test|ci|python|tint|pari|drivers|peers|packages|schedulers|windows|platforms (got 'everything')"
             )
     );
 }

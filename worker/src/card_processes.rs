@@ -13,15 +13,11 @@ pub(crate) static CONFINEMENT: LazyLock<Arc<Confinement>> = LazyLock::new(Arc::d
 #[derive(Debug)]
 pub struct EnlistedProcess {
     _confined: ConfinedProcess,
-    _counted: Option<CountedChild>,
+    _counted: CountedChild,
 }
 
 impl EnlistedProcess {
     pub fn new(id: u32) -> Self {
-        Self {
-            _confined: CONFINEMENT.admit_process(id),
-            // Elsewhere the time of a child is unknown, and the worker would report no load at all.
-            _counted: cfg!(target_os = "linux").then(|| CountedChild::new(id)),
-        }
+        Self { _confined: CONFINEMENT.admit_process(id), _counted: CountedChild::new(id) }
     }
 }

@@ -37,9 +37,12 @@ pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
 fn as_statement(given: &Path) -> Option<&str> {
     let has_extension =
         given.extension().is_some_and(|end| end.as_encoded_bytes().iter().all(u8::is_ascii_alphabetic));
-    given
-        .to_str()
-        .filter(|text| text.contains([':', '=', '<', '>', '(', '^']) && !has_extension && !given.exists())
+    given.to_str().filter(|text| {
+        text.contains([':', '=', '<', '>', '(', '^'])
+            && !has_extension
+            && !given.is_absolute()
+            && !given.exists()
+    })
 }
 
 /// Returns the job that `ask` would submit.

@@ -25,7 +25,7 @@ use tokio::{
     net::{UdpSocket, lookup_host},
     time::{Instant, sleep, timeout, timeout_at},
 };
-use transport::{Backoff, CertificateFiles, address_list::udp_of, identity, leader_watch, state_lock};
+use transport::{Backoff, CertificateFiles, address_list::udp_of, leader_watch, state_lock};
 use wire::token::{Role, Token, TokenError};
 
 use crate::{
@@ -56,7 +56,7 @@ struct FirstStart<'a> {
 /// Returns when the state directory holds the cluster's ledger, or when this coordinator may found a cluster.
 pub(super) async fn prepare(arguments: &Serve, token_file: &Path) -> Result<(), CommandError> {
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
-    identity::create_directory(&state_dir).map_err(ServeError::state(&state_dir))?;
+    system::files::create_private_folder(&state_dir).map_err(ServeError::state(&state_dir))?;
     let _lock = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
     FirstStart { arguments, token_file, state_dir }.run().await
 }

@@ -16,6 +16,7 @@ mod ledger;
 mod ledger_archive;
 mod ledger_show;
 mod ledger_view;
+#[cfg(unix)]
 mod lock;
 mod locks;
 mod members;
@@ -45,6 +46,7 @@ mod watch;
 use std::{io, process::ExitCode};
 
 use cli::{ExecutableInfo, paths};
+use system::UnixFeature;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::{
@@ -71,11 +73,29 @@ pub const EXECUTABLE: ExecutableInfo = ExecutableInfo {
 /// # Errors
 /// Returns the command's [`CommandError`], which determines the exit code.
 pub fn block_on(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
+    unix_feature(&command).map_or(Ok(()), UnixFeature::require)?;
     let runtime = runtime(&command).map_err(CommandError::Runtime)?;
     let result = runtime.block_on(run(command));
     // Do not wait for blocking tasks: all required work is complete.
     runtime.shutdown_background();
     result
+}
+
+/// Returns what the command needs that Windows lacks.
+fn unix_feature(command: &CoordinatorCommand) -> Option<UnixFeature> {
+    match command {
+        CoordinatorCommand::Serve(_)
+        | CoordinatorCommand::Peer(_)
+        | CoordinatorCommand::Token(_)
+        | CoordinatorCommand::Recover(_)
+        | CoordinatorCommand::Backup(_)
+        | CoordinatorCommand::Ledger(_) => Some(UnixFeature::Serving),
+        CoordinatorCommand::Bench(arguments) => match &arguments.command {
+            BenchCommand::Agreement(arguments) => arguments.durable.then_some(UnixFeature::Serving),
+        },
+        CoordinatorCommand::Open { .. } | CoordinatorCommand::Top(_) => Some(UnixFeature::Gateway),
+        _ => None,
+    }
 }
 
 /// Builds the runtime for a command. A question to a remote coordinator takes a few milliseconds, and wakeups
@@ -140,6 +160,9 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Propose(arguments) => agreed::propose(arguments).await,
         CoordinatorCommand::Get(arguments) => agreed::get(arguments).await,
         CoordinatorCommand::Delete(arguments) => agreed::delete(arguments).await,
+        #[cfg(windows)]
+        CoordinatorCommand::Lock(_) => Err(UnixFeature::Locks.into()),
+        #[cfg(unix)]
         CoordinatorCommand::Lock(arguments) => Box::pin(lock::run(arguments)).await,
         CoordinatorCommand::Locks(arguments) => locks::run(arguments).await,
         CoordinatorCommand::Shards(arguments) => shards::run(arguments).await,

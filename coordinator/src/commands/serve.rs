@@ -36,7 +36,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         }
     }
     let settings = settings(&arguments.server, &arguments.state)?;
-    identity::create_directory(&state_dir).map_err(ServeError::state(&state_dir))?;
+    system::files::create_private_folder(&state_dir).map_err(ServeError::state(&state_dir))?;
     // Lock the state directory before changing anything in it.
     let _lock = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
     ballast::drop_if_full(&state_dir);

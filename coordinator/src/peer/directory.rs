@@ -77,7 +77,7 @@ impl PeerStart {
     ) -> Result<OpenedPeer, CommandError> {
         let Self { state_dir: path, token, is_alone } = self;
         let refused = |reason: &str| Err(CommandError::Input(format!("{} {reason}", path.display())));
-        identity::create_directory(&path).map_err(ServeError::state(&path))?;
+        system::files::create_private_folder(&path).map_err(ServeError::state(&path))?;
         let lock = state_lock::lock_state_dir(&path).map_err(ServeError::from)?;
         ballast::drop_if_full(&path);
         let stored = PeerState::read(&path).map_err(CommandError::coordinator)?;

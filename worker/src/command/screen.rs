@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeSet,
-    io::{self, IsTerminal as _, Write as _},
+    io::{self, Write as _},
     process::ExitCode,
     sync::mpsc,
     thread,
@@ -241,7 +241,7 @@ fn run_until_interrupted(request: ScreeningRequest, signals: &ScreeningSignals) 
     };
     let duration = request.duration;
     let (running, ended) = tokio::sync::oneshot::channel::<()>();
-    let has_terminal = io::stderr().is_terminal();
+    let has_terminal = cli::output::takes_ansi_codes(&io::stderr());
     let watch = async {
         let cancel = async {
             interrupted.await;

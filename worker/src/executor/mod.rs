@@ -59,7 +59,7 @@ use wire::{
     ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, TASK_BYTES_MAX},
     load::CardLoad,
-    memory::TooLarge,
+    memory::{NumberTooLong, TooLarge},
     message::{BlobName, EngineIntroduction, Lease},
     unit::Unit,
 };
@@ -159,6 +159,7 @@ pub enum NotComputed {
     Failed(String),
     /// The task needs more memory than is available.
     TooLarge(TooLarge),
+    NumberTooLong(NumberTooLong),
     /// A self-check detected a hardware fault.
     Hardware(HardwareFault),
     /// The fast pass differs from the reference evaluator. The service gets this only if the worker cannot object.
@@ -751,6 +752,7 @@ impl Executor {
         }
         let (outcome, witness) = computed.map_err(|error| match error {
             EngineError::Cancelled(_) => NotComputed::Cancelled,
+            EngineError::NumberTooLong(error) => NotComputed::NumberTooLong(error),
             EngineError::Hardware(fault) => NotComputed::Hardware(fault),
             EngineError::Differs(difference) => NotComputed::Differs(difference),
             EngineError::Impossible(reason) => NotComputed::Failed(reason.to_string()),

@@ -14,6 +14,7 @@ use std::{
 };
 
 use rayon::{ThreadPool, ThreadPoolBuildError};
+use system::process::OsThread;
 use tracing::{debug, warn};
 
 use super::heavy_queue::HeavyQueue;
@@ -32,7 +33,7 @@ pub(super) struct ComputePools {
 pub(super) struct ComputePool {
     pub(super) threads: ThreadPool,
     pub(super) tasks: HeavyQueue,
-    thread_ids: Arc<Mutex<Vec<OsThreadId>>>,
+    thread_ids: Arc<Mutex<Vec<OsThread>>>,
     /// The number of heavy tasks in this pool that a caller still awaits.
     awaited: AtomicUsize,
     is_retired: AtomicBool,
@@ -87,9 +88,9 @@ impl ComputePools {
 
 impl ComputePool {
     fn new(threads: NonZeroUsize, confinement: &Arc<Confinement>) -> Result<Self, ThreadPoolBuildError> {
-        let thread_ids = Arc::<Mutex<Vec<OsThreadId>>>::default();
+        let thread_ids = Arc::<Mutex<Vec<OsThread>>>::default();
         let known = Arc::clone(&thread_ids);
-        let note_id = move || known.lock().unwrap_or_else(PoisonError::into_inner).push(this_thread());
+        let note_id = move || known.lock().unwrap_or_else(PoisonError::into_inner).push(OsThread::current());
         let threads = start_threads(threads, confinement, note_id)?;
         let tasks = HeavyQueue::on(&threads)?;
         let (awaited, is_retired) = Default::default();
@@ -110,12 +111,10 @@ impl ComputePool {
     /// Lowers the threads' priority if the pool is retired and none of its tasks is awaited.
     fn deprioritize_if_unused(&self) {
         if self.is_retired() && self.awaited.load(Ordering::Acquire) == 0 {
-            self.thread_ids
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .iter()
-                .copied()
-                .for_each(set_lowest_priority);
+            for thread in self.thread_ids.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+                // A failure only slows the next tasks.
+                let _ = thread.lower_priority();
+            }
         }
     }
 }
@@ -138,31 +137,3 @@ fn start_threads(
         .thread_name(|number| format!("compute-{number}"))
         .build()
 }
-
-/// An operating system thread id.
-#[cfg(target_os = "linux")]
-type OsThreadId = rustix::process::Pid;
-#[cfg(not(target_os = "linux"))]
-#[derive(Debug, Clone, Copy)]
-struct OsThreadId;
-
-#[cfg(target_os = "linux")]
-fn this_thread() -> OsThreadId {
-    rustix::thread::gettid()
-}
-
-#[cfg(not(target_os = "linux"))]
-fn this_thread() -> OsThreadId {
-    OsThreadId
-}
-
-/// Gives a thread the lowest priority. On Linux, priorities are per thread.
-#[cfg(target_os = "linux")]
-fn set_lowest_priority(thread_id: OsThreadId) {
-    const NICEST: i32 = 19;
-    // An error is harmless, because the thread may have exited.
-    let _ = rustix::process::setpriority_process(Some(thread_id), NICEST);
-}
-
-#[cfg(not(target_os = "linux"))]
-fn set_lowest_priority(_: OsThreadId) {}

@@ -3,23 +3,15 @@
 
 use std::{
     collections::BTreeSet,
-    fs,
     num::NonZeroUsize,
     sync::{LazyLock, Mutex, MutexGuard, PoisonError},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
-use rustix::time::{ClockId, clock_gettime};
+use system::process::resource_use;
 use wire::load::{CardLoad, WorkerLoad};
 
 use super::window::{BusyWindow, READING_INTERVAL, permille};
-use crate::machine::memory::kib;
-
-/// The unit of the times in `/proc/PID/stat` on x86 and ARM, whatever the scheduler's tick is.
-const TICK_MS: u64 = 10;
-/// The numbers that proc(5) gives the fields `utime` and `cutime`. The time in the kernel follows each.
-const OWN_TIME_FIELD: usize = 14;
-const REAPED_TIME_FIELD: usize = 16;
 
 static USAGE: LazyLock<Mutex<ProcessUsage>> = LazyLock::new(Mutex::default);
 
@@ -45,31 +37,10 @@ impl ProcessUsage {
             return;
         }
         self.read_at = Some(now);
-        self.busy_us = self.processor_time().and_then(|time| self.window.read(time, now));
-        // A child that has just exited has no memory.
-        let of_children: u64 = self.children.iter().filter_map(|id| resident_bytes(&id.to_string())).sum();
-        self.resident_bytes = resident_bytes("self").map(|own| own + of_children);
+        let used = resource_use(self.children.iter().copied());
+        self.busy_us = used.and_then(|used| self.window.read(used.processor_time, now));
+        self.resident_bytes = used.map(|used| used.resident_bytes);
     }
-
-    /// Returns `None` if there are children and the system has no `/proc`.
-    fn processor_time(&self) -> Option<Duration> {
-        let own = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok()?;
-        let reaped = time_in_stat("self", REAPED_TIME_FIELD).unwrap_or_default();
-        let running = self.children.iter().map(|id| time_in_stat(&id.to_string(), OWN_TIME_FIELD));
-        Some(own + reaped + running.sum::<Option<Duration>>()?)
-    }
-}
-
-fn time_in_stat(process: &str, field: usize) -> Option<Duration> {
-    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    // Field 2 is the name, which may hold blanks and parentheses.
-    let (_, from_third) = stat.rsplit_once(')')?;
-    let ticks = from_third.split_whitespace().skip(field - 3).take(2).map(|ticks| ticks.parse::<u64>().ok());
-    Some(Duration::from_millis(ticks.sum::<Option<u64>>()? * TICK_MS))
-}
-
-fn resident_bytes(process: &str) -> Option<u64> {
-    kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, "VmRSS:")
 }
 
 /// Has a child process counted. It must be dropped before the process is reaped, because the id may be reused.

@@ -7,12 +7,12 @@
 use std::{
     cell::RefCell,
     fs::File,
-    os::unix::fs::FileExt as _,
     sync::atomic::{AtomicUsize, Ordering},
     time::{Duration, Instant},
 };
 
 use screening::machine::cores;
+use system::files::read_at;
 
 const TURNS_PATH: &str = "/proc/thread-self/schedstat";
 const MIGRATIONS_PATH: &str = "/proc/thread-self/sched";
@@ -40,6 +40,9 @@ pub(crate) struct CoreStay {
 impl CoreStay {
     /// Returns `None` if the system does not tell the core.
     pub(crate) fn begin() -> Option<Self> {
+        if cfg!(not(target_os = "linux")) {
+            return None;
+        }
         COUNTS.with_borrow_mut(|counts| {
             counts.read_migrations_after(MIGRATIONS_AGE_MAX);
             let turns = counts.turns();
@@ -107,7 +110,7 @@ impl Drop for SchedulerCounts {
 fn turns_in(file: &File) -> Option<u64> {
     // The file has three numbers of at most 20 digits.
     let mut bytes = [0; 64];
-    let length = file.read_at(&mut bytes, 0).ok()?;
+    let length = read_at(file, &mut bytes, 0).ok()?;
     let turns = std::str::from_utf8(&bytes[..length]).ok()?.split_ascii_whitespace().nth(2)?.parse().ok()?;
     // A kernel that does not count writes 0.
     (turns > 0).then_some(turns)
@@ -116,7 +119,7 @@ fn turns_in(file: &File) -> Option<u64> {
 fn read_migrations() -> Option<u64> {
     // The count is among the first lines, so one read suffices.
     let mut bytes = [0; 4096];
-    let length = File::open(MIGRATIONS_PATH).ok()?.read_at(&mut bytes, 0).ok()?;
+    let length = read_at(&File::open(MIGRATIONS_PATH).ok()?, &mut bytes, 0).ok()?;
     let (whole_lines, _) = std::str::from_utf8(&bytes[..length]).ok()?.rsplit_once('\n')?;
     migrations_in(whole_lines)
 }

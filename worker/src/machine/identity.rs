@@ -11,7 +11,7 @@ use std::{
     sync::LazyLock,
 };
 
-use arithmetic::cpu::macos;
+use system::machine::{firmware_id, mac_boot_id};
 use wire::codec;
 
 /// The `addr_assign_type` of a network card whose address is its permanent one.
@@ -39,8 +39,8 @@ impl MachineIdentity {
         let names = ["proc/sys/kernel/hostname", "etc/machine-id"].map(|path| read(&root.join(path)));
         let hardware = hardware_ids(root);
         let boot = read(&root.join("proc/sys/kernel/random/boot_id"))
-            .or_else(|| macos::sysctl("kern.bootsessionuuid"))
-            // Without a boot id, each process counts as a machine.
+            .or_else(mac_boot_id)
+            // Without a boot id, as on Windows, each process counts as a boot.
             .unwrap_or_else(|| RandomState::new().hash_one(0).to_string());
         let hash = |boot: Option<&str>| {
             let hash = blake3::hash(&codec::encode(&(&names, &hardware, boot)));
@@ -50,7 +50,7 @@ impl MachineIdentity {
     }
 }
 
-/// Returns the permanent addresses of the network cards, or the UUID of a Mac. A container usually sees none.
+/// Returns the permanent addresses of the network cards, or the UUID of a Mac or a Windows PC. A container usually sees none.
 fn hardware_ids(root: &Path) -> Vec<String> {
     let interfaces = fs::read_dir(root.join("sys/class/net")).into_iter().flatten().flatten();
     let cards = interfaces.map(|entry| entry.path()).filter(|interface| interface.join("device").exists());
@@ -59,9 +59,7 @@ fn hardware_ids(root: &Path) -> Vec<String> {
         read(&card.join(if is_permanent { "address" } else { "bonding_slave/perm_hwaddr" }))
     };
     let mut ids: Vec<String> = cards.filter_map(|card| address(&card)).collect();
-    let platform =
-        macos::output("/usr/sbin/ioreg", &["-rd1", "-c", "IOPlatformExpertDevice"]).unwrap_or_default();
-    ids.extend(platform.lines().filter(|line| line.contains("IOPlatformUUID")).map(str::to_owned));
+    ids.extend(firmware_id());
     ids.sort();
     ids
 }

@@ -4,7 +4,7 @@
 //! ([`compute::engine::memory_bytes`]) before it starts. A task that does not fit alongside the running tasks
 //! waits for them. A task that would not fit even alone is refused, with the needed and the available size.
 //!
-//! The tightest of these limits applies: the machine's memory, the kernel's commit limit under
+//! On Linux, the tightest of these limits applies: the machine's memory, the kernel's commit limit under
 //! `vm.overcommit_memory = 2`, `memory.max` and `memory.high` of the enclosing cgroups, and the limits on
 //! address space and data (`ulimit -v`, `ulimit -d`). Memory that a running task has allocated counts once,
 //! as part of its reservation. Allocators reuse address space and never return it, so the last two limits are
@@ -18,9 +18,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use arithmetic::{control::Control, cpu::macos};
+use arithmetic::control::Control;
 use compute::engine::EXPRESSION_BYTES;
 use screening::machine::cgroups::cgroup_directories;
+use system::machine::MemoryBound;
 use wire::memory::TooLarge;
 
 use super::process_limits::{self, ProcessLimit, ProcessLimits};
@@ -42,9 +43,6 @@ static AWAITED_AT: Mutex<Option<Instant>> = Mutex::new(None);
 static MEMORY: MemoryBudget = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
 /// The address space that was free before the first task, if it is limited.
 static ADDRESS_SPACE: LazyLock<Option<u64>> = LazyLock::new(|| address_space().map(|bound| bound.free));
-
-/// The installed memory, on a Mac. Tasks may reserve all of it, because macOS compresses and swaps out what others use.
-static MAC_MEMORY_BYTES: LazyLock<Option<u64>> = LazyLock::new(|| macos::sysctl("hw.memsize")?.parse().ok());
 
 #[derive(Debug)]
 struct MemoryBudget {
@@ -70,19 +68,10 @@ pub(crate) enum NoMemory {
     TooLarge(TooLarge),
 }
 
-/// The usage of a limited resource.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Bound {
-    /// The bytes still available.
-    free: u64,
-    /// The bytes that this process uses.
-    own: u64,
-}
-
 /// What limits the memory of tasks. A limit that the system does not report is `None`.
 #[derive(Clone, Copy)]
 struct MemoryLimits {
-    memory: Option<Bound>,
+    memory: Option<MemoryBound>,
     /// The bytes that were free before the first task.
     address_space: Option<u64>,
 }
@@ -133,7 +122,7 @@ impl MemoryBudget {
 impl ReservedMemory {
     /// Returns the bytes that would be available for tasks if none were running.
     fn available(&self, threads: NonZeroUsize, limits: MemoryLimits) -> u64 {
-        let total = |Bound { free, own }: Bound| {
+        let total = |MemoryBound { free, own }: MemoryBound| {
             free.saturating_add(own.saturating_sub(self.idle).min(self.reserved))
         };
         let total =
@@ -285,23 +274,23 @@ fn reexec<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
 }
 
 /// Parses the KiB value on the line `name` of a `/proc` file, and returns it in bytes.
-pub(crate) fn kib(text: &str, name: &str) -> Option<u64> {
+fn kib(text: &str, name: &str) -> Option<u64> {
     let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     line.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1024)
 }
 
 /// Returns the tighter of the machine's and the cgroups' memory limits, or `None` if the system does not
 /// report them.
-fn memory() -> Option<Bound> {
-    if let Some(installed) = *MAC_MEMORY_BYTES {
-        return Some(Bound { free: installed, own: 0 });
+fn memory() -> Option<MemoryBound> {
+    if cfg!(not(target_os = "linux")) {
+        return system::machine::memory();
     }
     let machine = fs::read_to_string("/proc/meminfo").ok()?;
     let free = machine_free_bytes(&machine, is_commit_limited())?;
     let own = kib(&fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")?;
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let free = cgroups_free_bytes(&groups, Path::new("/sys/fs/cgroup")).map_or(free, |left| left.min(free));
-    Some(Bound { free, own })
+    Some(MemoryBound { free, own })
 }
 
 /// Returns whether the kernel refuses mappings beyond its commit limit.
@@ -323,12 +312,12 @@ fn machine_free_bytes(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
 }
 
 /// Returns the tighter of `RLIMIT_AS` and `RLIMIT_DATA`, or `None` if neither is set.
-fn address_space() -> Option<Bound> {
+fn address_space() -> Option<MemoryBound> {
     let limits = ProcessLimits::read();
     let bound = |(limit, used): (ProcessLimit, &str)| {
         let (limit, _) = limits.get(&limit)?;
         let own = kib(&fs::read_to_string("/proc/self/status").ok()?, used)?;
-        Some(Bound { free: limit.saturating_sub(own), own })
+        Some(MemoryBound { free: limit.saturating_sub(own), own })
     };
     [(process_limits::ADDRESS_SPACE, "VmSize:"), (process_limits::DATA_SIZE, "VmData:")]
         .into_iter()
@@ -423,7 +412,7 @@ mod tests {
     fn a_task_waits_for_reserved_memory_and_is_refused_if_it_can_never_fit() {
         let memory = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
         let request = |megabytes: u64, free: u64, own: u64| {
-            let bound = Bound { free: free * MEGABYTE, own: own * MEGABYTE };
+            let bound = MemoryBound { free: free * MEGABYTE, own: own * MEGABYTE };
             let limits = MemoryLimits { memory: Some(bound), address_space: None };
             let reserved = memory.try_reserve(megabytes * MEGABYTE, NonZeroUsize::MIN, limits);
             // Dropping the reservation would release it from the global `MEMORY` instead of this instance.

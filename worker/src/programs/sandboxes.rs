@@ -27,11 +27,15 @@ use crate::machine::{confinement::Confinement, identity::MachineIdentity, proces
 
 /// The sandbox binary is missing.
 #[derive(Debug, thiserror::Error)]
-#[error(
-    "programs that jobs bring run in {NAME}, which is not there: {}; install it beside this program",
-    .0.display()
-)]
-pub struct NoSandbox(PathBuf);
+pub enum NoSandbox {
+    #[error(
+        "programs that jobs bring run in {NAME}, which is not there: {}; install it beside this program",
+        .0.display()
+    )]
+    NotInstalled(PathBuf),
+    #[error(transparent)]
+    NotOnWindows(#[from] system::UnixFeature),
+}
 
 /// A pool of sandbox processes, with the machine code and the prepared states that they share.
 #[derive(Debug)]
@@ -57,9 +61,9 @@ impl Sandboxes {
     /// # Errors
     /// Returns [`NoSandbox`] if the binary is missing.
     pub fn next_to_current_exe() -> Result<Self, NoSandbox> {
-        let name = format!("{NAME}{}", std::env::consts::EXE_SUFFIX);
+        system::UnixFeature::Programs.require()?;
         let own = std::env::current_exe().unwrap_or_default();
-        Self::of(own.with_file_name(name))
+        Self::of(own.with_file_name(NAME))
     }
 
     /// Uses the sandbox binary at `executable`, and the cache of machine code that the environment names.
@@ -68,7 +72,7 @@ impl Sandboxes {
     /// Returns [`NoSandbox`] if the binary is missing.
     pub fn of(executable: PathBuf) -> Result<Self, NoSandbox> {
         if !executable.is_file() {
-            return Err(NoSandbox(executable));
+            return Err(NoSandbox::NotInstalled(executable));
         }
         let folder = std::env::var_os(CODE_CACHE_VARIABLE).filter(|folder| !folder.is_empty());
         let room = std::env::var(CODE_CACHE_ROOM_VARIABLE).ok().and_then(|room| room.parse().ok());

@@ -590,6 +590,9 @@ impl Service {
                     self.too_large = self.too_large.into_iter().chain([error.needed_bytes]).min();
                     self.fail(replica, RefusalCode::InsufficientMemory, memory::explain(&error)).await;
                 }
+                (Err(NotComputed::NumberTooLong(error)), _) => {
+                    self.fail(replica, RefusalCode::InsufficientMemory, error.to_string()).await;
+                }
                 (Err(NotComputed::Hardware(fault)), _) => {
                     self.fail(replica, RefusalCode::Other, fault.to_string()).await;
                     self.hardware_fault = Some(fault);

@@ -312,7 +312,7 @@ impl CheckpointStorage for CheckpointDir {
         fill(&mut buffered)?;
         let written = buffered.into_inner()?;
         written.as_file().sync_all()?;
-        self.while_ours(|| written.persist(path.join(name)))??;
+        self.while_ours(|| system::files::persist(written, &path.join(name)))??;
         // Makes the rename durable.
         sync_directory(&path)
     }

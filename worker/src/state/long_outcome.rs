@@ -1,10 +1,11 @@
 //! Hashes and writes a long outcome on all threads of the caller's pool, without copying it.
 
-use std::{fs::File, io, os::unix::fs::FileExt as _};
+use std::{fs::File, io};
 
 use arithmetic::hashing;
 use job::outcome::EncodedOutcome;
 use rayon::prelude::*;
+use system::files::write_all_at;
 use wire::digest::{Digest, Domain};
 
 pub use arithmetic::hashing::SHARE_BYTES;
@@ -21,9 +22,9 @@ pub fn digest(outcome: &EncodedOutcome, share_bytes: usize) -> Digest {
 /// On an I/O error. The file is then incomplete.
 pub(super) fn write(outcome: &EncodedOutcome, file: &File) -> io::Result<()> {
     let EncodedOutcome { header, body } = outcome;
-    file.write_all_at(header, 0)?;
+    write_all_at(file, header, 0)?;
     let write_share =
-        |index: usize, share: &[u8]| file.write_all_at(share, (header.len() + index * SHARE_BYTES) as u64);
+        |index: usize, share: &[u8]| write_all_at(file, share, (header.len() + index * SHARE_BYTES) as u64);
     if body.len() <= SHARE_BYTES {
         // A short outcome needs no pool.
         return write_share(0, body);

@@ -3,6 +3,7 @@
 use std::{fs, path::Path, time::SystemTime};
 
 use ledger::{DATABASE_FILE, JOURNAL_FILE, LedgerError, LedgerReader, occupied_bytes};
+use system::files::{DiskSpace, disk_space};
 use wire::disk::DiskFigures;
 
 /// A checkpoint writes up to about this much at once.
@@ -14,16 +15,13 @@ const SHRUNK_BYTES_MAX: u64 = 256 << 20;
 
 /// Measures the disk of `state_dir`, without the free pages, which a [`PageCount`] finds.
 pub(crate) fn disk_figures(state_dir: &Path) -> Option<DiskFigures> {
-    let disk = nix::sys::statvfs::statvfs(state_dir).ok()?;
-    let bytes = |blocks| u64::try_from(u128::from(blocks) * u128::from(disk.fragment_size())).ok();
-    // A file system without a limit reports no blocks at all.
-    let total_bytes = bytes(disk.blocks()).filter(|total_bytes| *total_bytes > 0)?;
+    let DiskSpace { total_bytes, free_bytes } = disk_space(state_dir)?;
     let reserve_bytes = (total_bytes / 4).clamp(RESERVE_BYTES_MIN, RESERVE_BYTES_MAX).min(total_bytes / 2);
     let database_bytes = occupied_bytes(&state_dir.join(DATABASE_FILE));
     Some(DiskFigures {
         ledger_bytes: database_bytes + occupied_bytes(&state_dir.join(JOURNAL_FILE)),
         reusable_bytes: 0,
-        free_bytes: bytes(disk.blocks_available())?,
+        free_bytes,
         reserve_bytes,
     })
 }

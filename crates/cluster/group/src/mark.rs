@@ -7,11 +7,11 @@
 use std::{
     fs::{File, OpenOptions},
     io,
-    os::unix::fs::FileExt,
     path::Path,
 };
 
 use journal::EntryId;
+use system::files::{read_at, write_all_at};
 use wire::merkle::leaf_digest;
 
 const CLEARED: EntryId = (0, 0);
@@ -27,7 +27,7 @@ impl AckMark {
     /// Returns the marked entry, or `None` if the mark is cleared or unreadable.
     pub(crate) fn read(&self) -> Option<EntryId> {
         let mut bytes = [0; 48];
-        self.0.read_exact_at(&mut bytes, 0).ok()?;
+        read_at(&self.0, &mut bytes, 0).ok().filter(|length| *length == bytes.len())?;
         let (entry, digest) = bytes.split_first_chunk::<16>()?;
         let number = |bytes: &[u8]| bytes.try_into().map(u64::from_le_bytes).ok();
         let found = (number(&entry[..8])?, number(&entry[8..])?);
@@ -39,7 +39,7 @@ impl AckMark {
         let (term, index) = id;
         let mut bytes = [term.to_le_bytes(), index.to_le_bytes()].concat();
         bytes.extend(leaf_digest(&bytes).0);
-        self.0.write_all_at(&bytes, 0)
+        write_all_at(&self.0, &bytes, 0)
     }
 
     /// Clears the mark before a legitimate truncation of the log. Blocks on the disk.

@@ -5,12 +5,13 @@
 //! processes start in one directory at the same time, both use the key of the first.
 
 use std::{
-    fs::{self, File, OpenOptions},
+    fs::{self, File},
     io::{self, Read, Write},
     path::{Path, PathBuf},
 };
 
 use data_encoding::HEXLOWER;
+use system::files::{MAKE_PRIVATE_ADVICE, create_private_file, create_private_folder, is_open_to_others};
 use tracing::warn;
 use wire::identity::{NodeId, SecretKey};
 
@@ -87,7 +88,7 @@ pub fn generate() -> Result<SecretKey, IdentityError> {
 /// As [`load_or_create`].
 pub fn load_or_store(state_dir: &Path, key: &SecretKey) -> Result<SecretKey, IdentityError> {
     let path = state_dir.join(KEY_FILE);
-    create_directory(state_dir).map_err(|source| failed("create", state_dir, source))?;
+    create_private_folder(state_dir).map_err(|source| failed("create", state_dir, source))?;
     if create(state_dir, &path, key)? {
         return Ok(key.clone());
     }
@@ -117,7 +118,9 @@ pub fn load(state_dir: &Path) -> Result<Option<SecretKey>, IdentityError> {
     }
     let key =
         std::str::from_utf8(&bytes).map_err(|_| KeyFileDamage::NotText).and_then(parse).map_err(damaged)?;
-    warn_if_readable_by_others(path, &file);
+    if is_open_to_others(&file) {
+        warn!(path = %path.display(), "others on this machine can use the node's key; {MAKE_PRIVATE_ADVICE}");
+    }
     Ok(Some(key))
 }
 
@@ -170,38 +173,7 @@ fn create(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<bool, Identi
 }
 
 fn write_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut options = OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let mut file = options.open(path)?;
+    let mut file = create_private_file(path)?;
     file.write_all(bytes)?;
     file.sync_all()
 }
-
-/// Creates a state directory, if it is missing, with access for its owner only.
-///
-/// # Errors
-/// Any I/O error.
-pub fn create_directory(path: &Path) -> io::Result<()> {
-    let mut builder = fs::DirBuilder::new();
-    builder.recursive(true);
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.create(path)
-}
-
-#[cfg(unix)]
-fn warn_if_readable_by_others(path: &Path, file: &File) {
-    use std::os::unix::fs::PermissionsExt;
-
-    if let Ok(metadata) = file.metadata()
-        && metadata.permissions().mode() & 0o077 != 0
-    {
-        let mode = format!("{:o}", metadata.permissions().mode() & 0o777);
-        warn!(path = %path.display(), mode, "others on this machine can use the node's key; run `chmod 600` on it");
-    }
-}
-
-#[cfg(not(unix))]
-fn warn_if_readable_by_others(_path: &Path, _file: &File) {}

@@ -42,6 +42,6 @@ pub fn store(state_dir: &Path, chain: &KeyChain) -> io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(state_dir)?;
     file.write_all(&codec::encode(chain))?;
     file.as_file().sync_all()?;
-    file.persist(state_dir.join(KEY_CHAIN_FILE)).map_err(|error| error.error)?;
+    system::files::persist(file, &state_dir.join(KEY_CHAIN_FILE))?;
     sync_directory(state_dir)
 }

@@ -34,6 +34,7 @@ pub mod leader_watch;
 pub mod listener;
 pub mod member_proof;
 mod organisation;
+mod plain_udp;
 mod port;
 mod proxy_variables;
 mod resolve;

@@ -12,11 +12,11 @@ use std::{
 };
 
 use quinn::{
-    AsyncUdpSocket, Runtime, TokioRuntime, UdpPoller,
+    AsyncUdpSocket, UdpPoller,
     udp::{RecvMeta, Transmit},
 };
 
-use crate::config::RECEIVE_SEGMENTS_MAX;
+use crate::{config::RECEIVE_SEGMENTS_MAX, plain_udp::best_socket};
 
 static SENT_BYTES: AtomicU64 = AtomicU64::new(0);
 static RECEIVED_BYTES: AtomicU64 = AtomicU64::new(0);
@@ -44,7 +44,7 @@ pub(crate) fn counted(socket: Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket
 
 /// Like [`counted`], for a socket of the operating system.
 pub(crate) fn counted_udp(socket: UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
-    TokioRuntime.wrap_udp_socket(socket).map(counted)
+    best_socket(socket).map(counted)
 }
 
 #[derive(Debug)]

@@ -77,6 +77,8 @@ pub enum Interrupted {
     Cancelled(#[from] Cancelled),
     #[error(transparent)]
     Hardware(#[from] HardwareFault),
+    #[error(transparent)]
+    NumberTooLong(#[from] wire::memory::NumberTooLong),
     #[error("the card has failed, and the numbers on it are lost")]
     CardLost,
 }

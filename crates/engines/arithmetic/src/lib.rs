@@ -6,6 +6,7 @@
 //! Every computation runs on the caller's rayon pool ([`parallel`]), reports its progress and can be cancelled between
 //! steps ([`control::Control`]). Long computations write checkpoints, so they can resume after a crash ([`checkpoint`]).
 
+pub mod capacity;
 pub mod card;
 pub mod card_arithmetic;
 pub mod checkpoint;

@@ -1,9 +1,6 @@
 //! Adjusts the environment variables that GPU drivers read, and ends a process in which a driver is stuck.
 
-use std::{
-    ffi::{OsStr, c_int},
-    io::Write as _,
-};
+use std::{ffi::OsStr, io::Write as _};
 
 /// Suppresses a driver warning about the environment on standard error. Has no effect unless it is called
 /// before the process starts a second thread.
@@ -33,14 +30,9 @@ pub(crate) fn set_variable(name: &str, value: &OsStr) -> bool {
 /// Flushes standard output and ends the process without running exit handlers. Drivers register such handlers,
 /// which may wait for a thread that is still inside the driver, or free what it uses.
 pub fn exit_without_drivers(code: u8) -> ! {
-    // SAFETY: this is the signature in POSIX and in the C runtime of Windows, and the function has no
-    // preconditions.
-    unsafe extern "C" {
-        safe fn _exit(status: c_int) -> !;
-    }
     // The process ends whether or not its reader is still there.
     let _ = std::io::stdout().flush();
-    _exit(code.into())
+    system::process::exit_at_once(code)
 }
 
 /// Returns whether this is known to be the only thread. Always `false` outside Linux, where no driver reads

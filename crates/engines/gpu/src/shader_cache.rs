@@ -1,12 +1,12 @@
 //! Makes the drivers keep compiled shaders in a folder of this machine.
 //!
 //! By default they keep them in the user's home, where other machines would load them. A driver whose folder cannot be
-//! created keeps none. Metal's cache is not in the home.
+//! created keeps none. Metal's cache is not in the home, and the drivers of Windows use the part of it that stays on
+//! the machine.
 
 use std::{
-    fs::{self, DirBuilder, File},
+    fs::{self, File},
     io,
-    os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
     sync::OnceLock,
     time::{Duration, SystemTime},
@@ -67,7 +67,7 @@ pub fn clear() -> io::Result<()> {
 }
 
 fn create(folder: &Path) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    system::files::create_private_folder(folder)?;
     File::open(folder)?.set_modified(SystemTime::now())
 }
 

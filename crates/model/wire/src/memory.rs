@@ -13,6 +13,18 @@ pub struct TooLarge {
     pub available_bytes: u64,
 }
 
+/// The error for a task with a number that is too long for GMP on the worker's system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "one of its numbers needs {}, and on Windows a number holds at most {}; use Linux or macOS, or fewer digits",
+    Size(bits.div_ceil(8)),
+    Size(bits_max / 8)
+)]
+pub struct NumberTooLong {
+    pub bits: u64,
+    pub bits_max: u64,
+}
+
 /// Displays a number of bytes in MB or GB, rounded up.
 struct Size(u64);
 

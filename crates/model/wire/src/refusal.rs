@@ -24,7 +24,7 @@ pub enum RefusalCode {
     NoValue,
     /// The key's version is not the expected one.
     VersionMismatch,
-    /// The task needs more memory than this worker has.
+    /// The task needs more memory than this worker has, in all or for one number.
     InsufficientMemory,
     /// No leader serves the request now.
     Unavailable,

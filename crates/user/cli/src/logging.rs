@@ -2,7 +2,7 @@
 
 mod history;
 
-use std::{io::IsTerminal, sync::OnceLock};
+use std::sync::OnceLock;
 
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
@@ -101,8 +101,9 @@ pub(crate) fn start(filter: &str, format: LogFormat) {
     FLAGS.get_or_init(|| vec![format!("--log={filter}"), format!("--log-format={format_name}")]);
     let filter = env_filter(filter);
     let logs = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
+    let has_colours = crate::output::takes_ansi_codes(&std::io::stderr());
     // If standard error is closed, reporting that error would panic the logging thread.
-    let logs = logs.with_ansi(std::io::stderr().is_terminal()).log_internal_errors(false);
+    let logs = logs.with_ansi(has_colours).log_internal_errors(false);
     // A second call in the same process has no effect.
     let _ = match format {
         LogFormat::Human => logs.with_target(false).try_init(),

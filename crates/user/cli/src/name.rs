@@ -16,11 +16,7 @@ pub fn parse_name(text: &str) -> Result<String, String> {
 /// Returns the host name, which is the default worker name.
 #[must_use]
 pub fn host_name() -> String {
-    #[cfg(target_os = "macos")]
-    let raw = rustix::system::uname().nodename().to_str().ok().map(str::to_owned);
-    #[cfg(not(target_os = "macos"))]
-    let raw = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
-    let raw = raw.or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
+    let raw = system::machine::host_name().or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
     let mut name: String =
         raw.trim().chars().filter(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')).collect();
     name.truncate(NAME_BYTES_MAX);

@@ -60,6 +60,11 @@ pub fn is_open() -> bool {
     FAILURE.get().is_none()
 }
 
+/// Returns whether the stream is a terminal that heeds ANSI's codes. A console of Windows is told to.
+pub fn takes_ansi_codes(stream: &impl io::IsTerminal) -> bool {
+    stream.is_terminal() && anstyle_query::windows::enable_ansi_colors().unwrap_or(true)
+}
+
 /// Flushes standard output and returns `code`, or [`exit::FILES`] if a write failed other than by a closed
 /// pipe.
 pub fn finish(code: ExitCode) -> ExitCode {

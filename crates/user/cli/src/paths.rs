@@ -12,7 +12,11 @@ use etcetera::{
 /// `~/.local/state/quorate/worker`. Falls back to `.quorate/worker` if the user has no home directory.
 pub fn state(part: &str) -> PathBuf {
     let base = choose_native_strategy().ok();
-    let base = base.map(|user| user.state_dir().unwrap_or_else(|| user.data_dir()).join("quorate"));
+    let base = base.map(|user| {
+        // Windows may copy its folder for data, `AppData\Roaming`, to other machines. That for caches is `AppData\Local`.
+        let local = if cfg!(windows) { user.cache_dir() } else { user.data_dir() };
+        user.state_dir().unwrap_or(local).join("quorate")
+    });
     base.unwrap_or_else(|| PathBuf::from(".quorate")).join(part)
 }
 
@@ -56,7 +60,9 @@ fn first_config_file(preferred: PathBuf, others: impl Iterator<Item = PathBuf>) 
 /// take gigabytes, and `/tmp` is in memory on many systems.
 pub fn keep_temporary_files_on_disk() {
     let disk = std::path::Path::new("/var/tmp");
-    if std::env::var_os("TMPDIR").is_none_or(|named| named.is_empty()) && tempfile::tempfile_in(disk).is_ok()
+    if cfg!(unix)
+        && std::env::var_os("TMPDIR").is_none_or(|named| named.is_empty())
+        && tempfile::tempfile_in(disk).is_ok()
     {
         // Fails only on a second call.
         let _ = tempfile::env::override_temp_dir(disk);

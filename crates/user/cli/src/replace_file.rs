@@ -42,6 +42,5 @@ fn fill_and_rename(mut file: NamedTempFile, path: &Path, bytes: &[u8], sync: Fil
     if sync == FileSync::Content {
         file.as_file().sync_all()?;
     }
-    file.persist(path)?;
-    Ok(())
+    system::files::persist(file, path)
 }

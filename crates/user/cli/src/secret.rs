@@ -4,7 +4,6 @@
 use std::{
     borrow::Cow,
     io::{self, BufRead as _, IsTerminal as _, Read as _},
-    os::fd::AsFd as _,
     path::PathBuf,
 };
 
@@ -69,8 +68,7 @@ pub fn read(given: &str) -> Result<String, SecretError> {
 /// because the command of `coordinator lock` gets the rest.
 fn read_line() -> Result<Vec<u8>, ReadError> {
     let mut bytes = Vec::new();
-    let input =
-        io::BufReader::with_capacity(1, std::fs::File::from(io::stdin().as_fd().try_clone_to_owned()?));
+    let input = io::BufReader::with_capacity(1, system::files::standard_input()?);
     if io::stdin().is_terminal() {
         crate::eprintln!("paste the token, and press Enter:");
     }

@@ -8,7 +8,7 @@ const SAME_REQUEST_WITHIN: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signal {
-    /// Ctrl-C.
+    /// Ctrl-C. On Windows, also Ctrl-Break and the closing of the console.
     Interrupt,
     /// SIGTERM, which service managers send.
     Terminate,
@@ -61,22 +61,45 @@ pub async fn interrupted_again() -> impl Future<Output = ()> + Send + 'static {
 
 /// Like [`interrupted`], but returns the signal that arrived.
 pub fn next_signal() -> impl Future<Output = Signal> + Send + 'static {
-    #[cfg(unix)]
-    let mut signals = {
-        use tokio::signal::unix::{SignalKind, signal};
-        (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
-    };
+    let signal = listen();
     async move {
-        #[cfg(unix)]
-        if let (Ok(interrupt), Ok(terminate)) = (&mut signals.0, &mut signals.1) {
-            return tokio::select! {
-                _ = interrupt.recv() => Signal::Interrupt,
-                _ = terminate.recv() => Signal::Terminate,
-            };
+        match signal {
+            Ok(signal) => signal.await,
+            Err(_) => std::future::pending().await,
         }
-        if tokio::signal::ctrl_c().await.is_err() {
-            std::future::pending::<()>().await;
+    }
+}
+
+#[cfg(unix)]
+fn listen() -> std::io::Result<impl Future<Output = Signal>> {
+    use tokio::signal::unix::{SignalKind, signal};
+
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => Signal::Interrupt,
+            _ = terminate.recv() => Signal::Terminate,
+        }
+    })
+}
+
+#[cfg(windows)]
+fn listen() -> std::io::Result<impl Future<Output = Signal>> {
+    use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close};
+
+    // Unlike on Unix, tokio lets a signal end the process while it has no listener.
+    static KEPT: std::sync::Once = std::sync::Once::new();
+    KEPT.call_once(|| std::mem::forget(ctrl_c()));
+    let mut interrupt = ctrl_c()?;
+    let mut break_key = ctrl_break()?;
+    let mut close = ctrl_close()?;
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => {}
+            _ = break_key.recv() => {}
+            _ = close.recv() => {}
         }
         Signal::Interrupt
-    }
+    })
 }

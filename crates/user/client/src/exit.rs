@@ -22,6 +22,8 @@ pub enum CommandError {
     /// A job has shown that the thing which it tests cannot be judged as it was given.
     #[error("{subject} {reason}")]
     Unjudged { subject: String, reason: String },
+    #[error(transparent)]
+    NotOnWindows(#[from] system::UnixFeature),
     /// Only some of the TLS certificate files were given.
     #[error(transparent)]
     Certificates(#[from] IncompleteTlsArgs),
@@ -101,6 +103,7 @@ impl CommandError {
             Self::Unproven(_) => FALSE,
             Self::Input(_)
             | Self::Unjudged { .. }
+            | Self::NotOnWindows(_)
             | Self::Certificates(_)
             | Self::Secret(SecretError::NoToken { .. }) => NEITHER,
             Self::Connect(_) | Self::Broken(_) | Self::ProposalUnanswered { .. } | Self::Leaderless(_) => {

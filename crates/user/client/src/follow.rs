@@ -422,5 +422,7 @@ fn is_decided(progress: &JobProgress) -> bool {
 
 /// Returns the default results directory of a job.
 pub fn default_dir(name: &str) -> PathBuf {
-    Path::new("results").join(name)
+    // On Windows, a name such as `aux` is a device's.
+    let folder = system::files::plain_path(name).unwrap_or_else(|| format!("job-{name}").into());
+    Path::new("results").join(folder)
 }

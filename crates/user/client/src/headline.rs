@@ -1,9 +1,6 @@
 //! Prints a conclusion, in its colour if standard output is a terminal.
 
-use std::{
-    env,
-    io::{self, IsTerminal as _},
-};
+use std::{env, io};
 
 use wire::conclusion::{Conclusion, ConclusionKind};
 
@@ -30,7 +27,7 @@ pub(crate) fn remark_line(remark: &str) -> String {
 pub fn in_colour(kind: ConclusionKind, text: &str) -> String {
     let is_unwanted = env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
         || env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
-    if is_unwanted || !io::stdout().is_terminal() {
+    if is_unwanted || !cli::output::takes_ansi_codes(&io::stdout()) {
         return text.to_owned();
     }
     let colour = match kind {

@@ -29,6 +29,7 @@ use job::{
 };
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
 use report_file::PendingReport;
+use system::files::rename;
 use user_files::kinds::run_outputs::{OUTPUTS_DIR, OutputWriter, WrittenOutputs};
 use wire::{
     conclusion::Conclusion,
@@ -273,8 +274,7 @@ pub async fn collect(
     if outcomes_at.is_some() {
         unfinished::remove_outdated(folder, &report, reading.outcomes()).map_err(failed)?;
     }
-    let moved_aside = move_aside(folder).map_err(failed)?;
-    fs::rename(partial.keep(), folder).map_err(failed)?;
+    let moved_aside = put_in_place(&partial.keep(), folder).map_err(failed)?;
     Ok(WrittenResults {
         folder: folder.to_owned(),
         moved_aside,
@@ -450,7 +450,7 @@ pub async fn finalise(
     for dir in stages::dirs(Path::new(""), plan).take(stages.len()).chain([PathBuf::new()]) {
         let files = [CERTIFICATE_FILE, BALLOTS_FILE, REPORT_FILE].map(|name| dir.join(name));
         for file in files.iter().filter(|file| partial.path().join(file).exists()) {
-            fs::rename(partial.path().join(file), folder.join(file)).map_err(failed)?;
+            rename(&partial.path().join(file), &folder.join(file)).map_err(failed)?;
         }
     }
     Ok(Some(WrittenResults { conclusion, report, stages, ..written }))
@@ -546,6 +546,15 @@ fn make_partial(folder: &Path) -> std::io::Result<tempfile::TempDir> {
     builder.tempdir_in(parent)
 }
 
+/// Renames finished results to `folder`, and returns where the earlier ones went. After a failure the results stay,
+/// because an embedded cluster has no other copy. Windows renames no folder in which a program has a file open.
+fn put_in_place(finished: &Path, folder: &Path) -> std::io::Result<Option<PathBuf>> {
+    let placed = move_aside(folder).and_then(|aside| rename(finished, folder).map(|()| aside));
+    placed.map_err(|error| {
+        std::io::Error::new(error.kind(), format!("{error}; the results are in {}", finished.display()))
+    })
+}
+
 /// Renames an earlier result to the first free name `NAME.1`, `NAME.2` and so on.
 fn move_aside(folder: &Path) -> std::io::Result<Option<PathBuf>> {
     if !folder.exists() {
@@ -564,13 +573,27 @@ fn move_aside(folder: &Path) -> std::io::Result<Option<PathBuf>> {
         }
         number += 1;
     };
-    fs::rename(folder, &aside)?;
+    rename(folder, &aside)?;
     Ok(Some(aside))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn results_that_cannot_get_their_name_are_kept_and_named() {
+        let parent = tempfile::tempdir().expect("a folder");
+        let taken = parent.path().join("taken");
+        fs::write(&taken, "a file").expect("room");
+        let finished = make_partial(&taken).expect("a folder").keep();
+        let error = put_in_place(&finished, &taken).expect_err("the name is taken");
+        assert!(
+            error.to_string().ends_with(&format!("the results are in {}", finished.display())),
+            "{error}"
+        );
+        assert!(finished.is_dir());
+    }
 
     #[test]
     fn an_earlier_result_is_moved_aside_and_something_else_is_refused() {

@@ -109,10 +109,7 @@ fn continuing_job(written: &WrittenResults) -> Option<PathBuf> {
 }
 
 fn way_on(written: &WrittenResults) -> Option<String> {
-    let mut path = continuing_job(written)?.display().to_string();
-    if path.contains(|sign: char| !sign.is_alphanumeric() && !"/._-".contains(sign)) {
-        path = format!("'{}'", path.replace('\'', r"'\''"));
-    }
+    let path = system::shell::quoted_path(&continuing_job(written)?.to_string_lossy());
     // A running job moves its bound, and the next part must begin where this one ends.
     let condition = if written.report.status == JobState::Running {
         ", after `abandon` and another `result`"

@@ -13,6 +13,7 @@ use std::{
 };
 
 use job::pieces::{PieceList, PieceSource, digest_of_piece};
+use system::shell::TEMPORARY_FOLDER_VARIABLE;
 use tempfile::TempPath;
 use wire::{digest::Digest, limits::PIECE_BYTES_MAX};
 
@@ -69,7 +70,7 @@ impl PieceCopies {
         let in_temporary_file = |error: io::Error| {
             io::Error::new(
                 error.kind(),
-                format!("its temporary copy cannot be written ({error}); set TMPDIR"),
+                format!("its temporary copy cannot be written ({error}); set {TEMPORARY_FOLDER_VARIABLE}"),
             )
         };
         let copies = match copies {

@@ -2,16 +2,7 @@
 
 use std::{
     collections::VecDeque,
-    env,
     io::{self, BufReader},
-    net::Shutdown,
-    os::{
-        fd::OwnedFd,
-        unix::{
-            net::UnixStream,
-            process::{CommandExt as _, ExitStatusExt as _},
-        },
-    },
     process::{Child, Command, ExitStatus},
     sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError},
     thread,
@@ -21,7 +12,7 @@ use std::{
 use cli::worker_args::GpuDrivingArgs;
 use evaluator::scan::ScanProgress;
 use gpu::GpuError;
-use rustix::process::Signal;
+use system::child::{ChildLink, own_command, spawn_linked, was_killed};
 use worker::card_processes::EnlistedProcess;
 
 use super::{
@@ -54,7 +45,7 @@ pub(super) type FailureHandler = Box<dyn FnOnce(&CardProcess, &CardFailure, &[Un
 #[derive(Debug)]
 pub(crate) struct CardProcess {
     device: String,
-    socket: UnixStream,
+    link: ChildLink,
     writing: Mutex<()>,
     state: Mutex<ProcessState>,
     changed: Condvar,
@@ -100,15 +91,12 @@ impl CardProcess {
     }
 
     fn spawn(device: &str, settings: GpuDrivingArgs, on_failure: FailureHandler) -> io::Result<Arc<Self>> {
-        let (socket, other_end) = UnixStream::pair()?;
         let silence_max = settings.gpu_timeout + 2 * PULSE_INTERVAL;
-        socket.set_read_timeout(Some(silence_max))?;
-        let mut notices = BufReader::new(socket.try_clone()?);
-        let mut child = command(settings)?.stdin(OwnedFd::from(other_end)).spawn()?;
+        let (mut child, link) = spawn_linked(command(settings)?, silence_max)?;
         let enlisted = EnlistedProcess::new(child.id());
         let process = Arc::new(Self {
             device: device.to_owned(),
-            socket,
+            link: link.clone(),
             writing: Mutex::default(),
             state: Mutex::default(),
             changed: Condvar::new(),
@@ -116,6 +104,7 @@ impl CardProcess {
         let watched = Arc::downgrade(&process);
         let unreaped = Arc::clone(&UNREAPED);
         thread::Builder::new().name("card".to_owned()).spawn(move || {
+            let mut notices = BufReader::new(&link);
             let told = loop {
                 let notice = read_message(&mut notices);
                 let Some(process) = watched.upgrade() else { break None };
@@ -206,8 +195,7 @@ impl CardProcess {
 
     /// Wakes the thread that reads the notices, which then kills the process.
     fn hang_up(&self) {
-        // The socket may be closed already.
-        let _ = self.socket.shutdown(Shutdown::Both);
+        self.link.hang_up();
     }
 
     /// Ends the process for a fault that the worker has found. Returns once that is known to all.
@@ -220,10 +208,8 @@ impl CardProcess {
 
     fn death(&self, status: Option<ExitStatus>) -> CardFailure {
         let device = &self.device;
-        let from_outside =
-            [Signal::KILL, Signal::TERM, Signal::INT, Signal::HUP].map(|signal| Some(signal.as_raw()));
         let how = status.map_or_else(|| "it is stuck in the kernel".to_owned(), |status| status.to_string());
-        if status.is_some_and(|status| from_outside.contains(&status.signal())) {
+        if status.is_some_and(was_killed) {
             let message =
                 format!("the process of {device} was ended from outside ({how}), perhaps for lack of memory");
             return CardFailure { cause: FailureCause::Killed, message };
@@ -272,15 +258,10 @@ impl Drop for CardProcess {
 }
 
 fn command(settings: GpuDrivingArgs) -> io::Result<Command> {
-    // This link leads to the running executable even after an upgrade has replaced its file.
-    let executable = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
-    let mut command = Command::new(executable);
-    command.arg0(env::args_os().next().unwrap_or_default());
+    let mut command = own_command()?;
     command.args(["--card-process", "--config", ""]).args(cli::log_flags()).args(settings.flags());
     // What a driver prints must not get into the command's output.
     command.stdout(io::stderr());
-    // Ctrl-C is for the worker.
-    command.process_group(0);
     Ok(command)
 }
 
@@ -310,10 +291,8 @@ impl CardChannel {
 
     fn write(&self, request: &CardRequest, attached: &[&[u32]]) {
         let _writing = self.process.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        if write_message(&self.process.socket, self.number, request, attached).is_err() {
-            // The process may have said why it ended, so its notices stay readable.
-            let _ = self.process.socket.shutdown(Shutdown::Write);
-        }
+        // A failure ends the link, which the thread that reads the notices finds out.
+        let _ = write_message(&self.process.link, self.number, request, attached);
     }
 
     /// Returns the next reply, or `None` as soon as `goes_on` says no. The requests are then cancelled.

@@ -3,14 +3,10 @@
 use std::{
     fs::File,
     io,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
 use tempfile::TempPath;
-
-/// The unit of [`MetadataExt::blocks`].
-const BLOCK_BYTES: u64 = 512;
 
 /// A file that this user's processes can open while this value exists.
 #[derive(Debug)]
@@ -57,6 +53,6 @@ impl SharedFile {
 
     /// Returns the room that the file takes, which excludes its holes.
     pub(super) fn bytes(&self) -> u64 {
-        self.file.metadata().map_or(0, |metadata| metadata.blocks() * BLOCK_BYTES)
+        self.file.metadata().map_or(0, |metadata| system::files::occupied_bytes(&metadata))
     }
 }

@@ -28,11 +28,8 @@ use wire::{
 };
 
 pub(super) use self::computer::WorkloadTools;
-use screening::{
-    machine::cores,
-    run::{
-        LocalProcessor, ScreenedProcessor as _, ScreeningRequest, ScreeningSignals, milliseconds, whole_cpu,
-    },
+use screening::run::{
+    LocalProcessor, ScreenedProcessor as _, ScreeningRequest, ScreeningSignals, milliseconds, whole_cpu,
 };
 
 use self::{
@@ -153,7 +150,7 @@ impl WorkloadRun {
     fn compute_on(&self, thread: usize, unit: Unit, tools: WorkloadTools) -> Result<(), String> {
         if self.is_idle {
             // The screening also yields without a lower priority.
-            let _ = cores::lower_priority();
+            let _ = system::process::OsThread::current().lower_priority();
         }
         let computer = UnitComputer::open(unit, &self.plan, tools)?;
         let position = self.lock().positions[thread];

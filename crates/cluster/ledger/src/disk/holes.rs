@@ -3,11 +3,6 @@
 
 use std::{fs::File, ops::Range, path::Path};
 
-use nix::{
-    errno::Errno,
-    unistd::{Whence, lseek},
-};
-
 /// A file that cannot be examined has no holes.
 pub(super) struct FileHoles(Option<File>);
 
@@ -18,9 +13,6 @@ impl FileHoles {
 
     /// Returns whether the file system stores nothing for this range.
     pub(super) fn cover(&self, range: Range<u64>) -> bool {
-        self.0.as_ref().is_some_and(|file| match lseek(file, range.start.cast_signed(), Whence::SeekData) {
-            Ok(data) => data.cast_unsigned() >= range.end,
-            Err(error) => error == Errno::ENXIO,
-        })
+        self.0.as_ref().is_some_and(|file| system::files::is_hole(file, range))
     }
 }

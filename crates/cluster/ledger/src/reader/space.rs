@@ -2,7 +2,6 @@
 
 use std::{
     fs::{self, File},
-    os::unix::fs::MetadataExt,
     path::Path,
     sync::Arc,
 };
@@ -15,13 +14,10 @@ use crate::{
     error::{LedgerError, guarded},
 };
 
-/// The unit of `st_blocks`.
-const STAT_BLOCK_BYTES: u64 = 512;
-
 /// Returns the space that a file takes, without its holes. A missing file takes none.
 #[must_use]
 pub fn occupied_bytes(path: &Path) -> u64 {
-    fs::metadata(path).map_or(0, |file| file.blocks() * STAT_BLOCK_BYTES)
+    fs::metadata(path).map_or(0, |file| system::files::occupied_bytes(&file))
 }
 
 impl LedgerReader {

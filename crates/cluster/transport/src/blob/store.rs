@@ -174,7 +174,7 @@ impl BlobStore {
         // The lock prevents an earlier holder from deleting the file before the new holder is counted.
         let mut index = self.index();
         if index.held.get(&digest).is_none_or(|held| held.pieces.is_none()) {
-            file.persist(directory.join(digest.to_string()))?;
+            system::files::persist(file, &directory.join(digest.to_string()))?;
         }
         index.hold(digest, StoredBlob { holders: 1, length_bytes: 0, pieces: None });
         drop(index);

@@ -7,7 +7,6 @@
 use std::{collections::VecDeque, io, net::SocketAddr, sync::Arc, time::Duration};
 
 use quinn::{Incoming, ServerConfig};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::{
     net::{TcpListener, TcpSocket, TcpStream},
     sync::{OwnedSemaphorePermit, Semaphore},
@@ -55,8 +54,9 @@ impl TcpAcceptor {
         silence_max: Duration,
     ) -> io::Result<Self> {
         let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-        // Without this, the streams of an earlier process would block the port for a minute.
-        socket.set_reuseaddr(true)?;
+        // Without this, the streams of an earlier process would block the port for a minute. On Windows they do not,
+        // and the option would let two listeners share it.
+        socket.set_reuseaddr(cfg!(unix))?;
         socket.bind(address)?;
         let listener = socket.listen(BACKLOG)?;
         server.max_incoming(1).incoming_buffer_size(ATTEMPT_BYTES_MAX);
@@ -142,12 +142,7 @@ async fn first_attempt(
 /// `wanted` descriptors fit in half of the limit.
 fn reserve_descriptors(wanted: usize) -> usize {
     let needed = (wanted as u64).saturating_mul(2);
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    if current.is_some_and(|current| current < needed) {
-        let current = Some(maximum.map_or(needed, |maximum| maximum.min(needed)));
-        // If this fails, the old limit applies.
-        let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
-    }
-    let allowed = getrlimit(Resource::Nofile).current.and_then(|limit| usize::try_from(limit / 2).ok());
+    let limit = system::process::raise_open_files_limit(needed);
+    let allowed = limit.and_then(|limit| usize::try_from(limit / 2).ok());
     allowed.map_or(wanted, |allowed| allowed.min(wanted))
 }

@@ -2,7 +2,6 @@
 
 #[cfg(target_arch = "x86_64")]
 pub mod features;
-pub mod macos;
 mod name;
 
 pub use name::cpu_name;

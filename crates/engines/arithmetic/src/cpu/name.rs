@@ -4,8 +4,6 @@ use std::{env::consts::ARCH, fs, sync::OnceLock};
 
 use wire::limits::NAME_BYTES_MAX;
 
-use super::macos;
-
 /// Returns the CPU model if the system reports one, and otherwise the architecture. The name is cached,
 /// because every ballot needs it.
 pub fn cpu_name() -> String {
@@ -14,10 +12,10 @@ pub fn cpu_name() -> String {
 }
 
 fn read_cpu_name() -> String {
-    let model = if cfg!(target_os = "macos") {
-        macos::sysctl("machdep.cpu.brand_string").and_then(|name| with_single_spaces(&name))
-    } else {
+    let model = if cfg!(target_os = "linux") {
         fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| model_name(&text))
+    } else {
+        system::machine::processor_model().and_then(|name| with_single_spaces(&name))
     };
     let mut name = model.unwrap_or_else(|| ARCH.to_owned());
     name.retain(|character| !character.is_control());

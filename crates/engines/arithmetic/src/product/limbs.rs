@@ -30,17 +30,22 @@ pub fn bits(number: &Integer) -> u64 {
     }
 }
 
+/// Converts a bit count for GMP. No integer has more bits than that type counts.
+fn gmp_count(bits: u64) -> gmp::bitcnt_t {
+    gmp::bitcnt_t::try_from(shift(bits)).unwrap_or(gmp::bitcnt_t::MAX)
+}
+
 /// Returns whether `2^count` divides the number.
 pub fn is_multiple(number: &Integer, count: u64) -> bool {
     // SAFETY: the pointer is that of a valid integer.
-    unsafe { gmp::mpz_divisible_2exp_p(number.as_raw(), count) != 0 }
+    unsafe { gmp::mpz_divisible_2exp_p(number.as_raw(), gmp_count(count)) != 0 }
 }
 
 /// Keeps the `count` lowest bits of the magnitude, and the sign.
 pub fn keep_bits(number: &mut Integer, count: u64) {
     let raw = number.as_raw_mut();
     // SAFETY: the pointer is that of a valid integer, and GMP allows the operation in place.
-    unsafe { gmp::mpz_tdiv_r_2exp(raw, raw, count) };
+    unsafe { gmp::mpz_tdiv_r_2exp(raw, raw, gmp_count(count)) };
 }
 
 /// Borrows little-endian limbs as an integer.

@@ -27,6 +27,9 @@ pub enum EngineError {
     /// The fast pass differs from the reference evaluator, so its outcome must not be signed.
     #[error(transparent)]
     Differs(Box<Difference>),
+    /// Another system can compute the task.
+    #[error(transparent)]
+    NumberTooLong(#[from] wire::memory::NumberTooLong),
     /// The task cannot be computed. The error is specific to its kind.
     #[error(transparent)]
     Impossible(Box<dyn Error + Send + Sync>),

@@ -38,6 +38,7 @@ use rug::{Integer, integer::Order};
 
 pub(super) use self::chain::{ChainArithmetic, OperationChain};
 use arithmetic::{
+    capacity::check_bits,
     card::words_for_bits,
     control::{Control, HardwareFault, Interrupted, Site},
     decimal_digits::eight_decimals,
@@ -307,6 +308,7 @@ impl<'c> ResidueChecks<'c> {
         b: &CheckedInt,
         transform: Option<&TransformedFactor>,
     ) -> Result<CheckedInt, Interrupted> {
+        check_bits(a.bits() + b.bits())?;
         if let Some([product]) = self.products_on_card(a, [b]) {
             return Ok(product);
         }
@@ -326,6 +328,7 @@ impl<'c> ResidueChecks<'c> {
         common: &CheckedInt,
         factors: [&CheckedInt; 2],
     ) -> Result<Option<[CheckedInt; 2]>, Interrupted> {
+        check_bits(common.bits() + factors[0].bits().max(factors[1].bits()))?;
         if common.is_on_card() || factors.iter().any(|factor| factor.is_on_card()) {
             return Ok(self.products_on_card(common, factors));
         }
@@ -347,6 +350,7 @@ impl<'c> ResidueChecks<'c> {
     }
 
     pub(super) fn square(&self, site: Site, a: &CheckedInt) -> Result<CheckedInt, Interrupted> {
+        check_bits(2 * a.bits())?;
         if let Some([square]) = self.products_on_card(a, [a]) {
             return Ok(square);
         }
@@ -365,6 +369,7 @@ impl<'c> ResidueChecks<'c> {
         a: &CheckedInt,
         bits: u64,
     ) -> Result<CheckedInt, Interrupted> {
+        check_bits(2 * a.bits())?;
         if self.keeps_on_card {
             let subtracted = self.product(site, &self.square(site, a)?, &self.wrap(times))?;
             return self.shifted_difference(site, known, up, &subtracted);
@@ -420,6 +425,7 @@ impl<'c> ResidueChecks<'c> {
         b: &CheckedInt,
         is_minus: bool,
     ) -> Result<CheckedInt, Interrupted> {
+        check_bits(a.bits() + up)?;
         let form = self.form_of_sum(a.form, up, b.form, is_minus);
         if let Some(sum) = self.sum_on_card(a, up, b, is_minus, form) {
             return Ok(sum);
@@ -455,6 +461,7 @@ impl<'c> ResidueChecks<'c> {
 
     /// `a 2^up`.
     pub(super) fn shifted(&self, site: Site, a: &CheckedInt, up: u64) -> Result<CheckedInt, Interrupted> {
+        check_bits(a.bits() + up)?;
         if let Some(shifted) = self.shifted_on_card(a, up) {
             return Ok(shifted);
         }
@@ -525,6 +532,7 @@ impl<'c> ResidueChecks<'c> {
         transform: Option<&TransformedFactor>,
         range: Range<u64>,
     ) -> Result<CheckedInt, Interrupted> {
+        check_bits(a.bits() + b.bits())?;
         let prime = self.prime();
         let limbs = a.value().as_limbs();
         let words = shift(range.end.div_ceil(64)).min(limbs.len());
@@ -584,6 +592,7 @@ impl<'c> ResidueChecks<'c> {
         b: &CheckedInt,
         reciprocal: Option<&Reciprocal>,
     ) -> Result<(CheckedInt, CheckedInt), Interrupted> {
+        check_bits(a.bits() + up)?;
         if b.is_zero() {
             // The divisor can be zero only after a hardware fault.
             return Err(self.fault(site).into());
@@ -606,6 +615,7 @@ impl<'c> ResidueChecks<'c> {
 
     /// `floor(sqrt(a 2^up))`.
     pub(super) fn square_root(&self, a: &CheckedInt, up: u64) -> Result<CheckedInt, Interrupted> {
+        check_bits(a.bits() + up)?;
         if let Some(root) = self.square_root_on_card(a, up) {
             return Ok(root);
         }

@@ -215,6 +215,7 @@ impl From<DigitsError> for BallError {
         match error {
             DigitsError::Cancelled(cancelled) => cancelled.into(),
             DigitsError::Hardware(fault) => Interrupted::Hardware(fault).into(),
+            DigitsError::NumberTooLong(error) => Interrupted::NumberTooLong(error).into(),
             DigitsError::CardLost => Interrupted::CardLost.into(),
             other => Self::Refused(other.to_string()),
         }

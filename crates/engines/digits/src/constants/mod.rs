@@ -78,6 +78,7 @@ use job::{
 use wire::{
     formula::Formula,
     limits::{DECIMALS_MAX, LN_ARGUMENT_MAX, SQRT_RADICAND_MAX},
+    memory::NumberTooLong,
 };
 
 use self::{
@@ -113,6 +114,8 @@ pub enum DigitsError {
          ask for fewer decimals, or for no audit"
     )]
     ExactSumsTooLong { bits: u64, limit: u64 },
+    #[error(transparent)]
+    NumberTooLong(#[from] NumberTooLong),
     /// The value is negative, or indistinguishable from zero.
     #[error("the value is not positive at the computed precision; flip the sign of `times`")]
     NotPositive,
@@ -137,6 +140,7 @@ impl From<Interrupted> for DigitsError {
         match interrupted {
             Interrupted::Cancelled(cancelled) => Self::Cancelled(cancelled),
             Interrupted::Hardware(fault) => Self::Hardware(fault),
+            Interrupted::NumberTooLong(error) => Self::NumberTooLong(error),
             Interrupted::CardLost => Self::CardLost,
         }
     }
@@ -295,7 +299,10 @@ pub fn series_digits(
 
 fn check_decimals(decimals: u64) -> Result<(), DigitsError> {
     let limit = DECIMALS_MAX;
-    if decimals <= limit { Ok(()) } else { Err(DigitsError::TooManyDecimals { decimals, limit }) }
+    if decimals > limit {
+        return Err(DigitsError::TooManyDecimals { decimals, limit });
+    }
+    Ok(arithmetic::capacity::check_decimals(decimals)?)
 }
 
 /// Selects one of the two radix conversions, and its output. `is_first` is true for a constant's first

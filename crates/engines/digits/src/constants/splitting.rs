@@ -30,6 +30,7 @@ use std::{
 };
 
 use arithmetic::{
+    capacity,
     control::{Interrupted, Site},
     parallel::join_if,
     product::limbs::{return_freed_memory, signed},
@@ -92,6 +93,9 @@ pub(super) fn sum(
         if is_exact && exact_bits > EXACT_BITS_MAX {
             return Err(SumError::TooLong { bits: exact_bits });
         }
+        if is_exact {
+            capacity::check_bits(exact_bits).map_err(Interrupted::from)?;
+        }
         let node = splitting_tree(series, from, to, precision, value_bits, checks, permille.clone())?;
         let SplitNode { qb: denominator, b, t, p_bits, .. } = node;
         let tail = q_bits_at_least(&denominator, &b)
@@ -138,6 +142,7 @@ fn splitting_tree(
     checks: &ResidueChecks<'_>,
     permille: ops::Range<u16>,
 ) -> Result<SplitNode, Interrupted> {
+    capacity::check_precision(value_bits)?;
     let terms = Terms::new(series);
     let count = to - from;
     let progress = PhaseProgress::tree(checks.control(), count, permille.start, permille.end);

@@ -1,6 +1,6 @@
 //! Tries the device nodes through which a Vulkan driver reaches a card.
 
-use std::{io::ErrorKind, os::unix::fs::MetadataExt as _};
+use std::io::ErrorKind;
 
 use super::{
     host::DiagnosedHost,
@@ -12,7 +12,6 @@ use crate::cards::PciCard;
 pub(super) const NVIDIA_CONTROL: &str = "/dev/nvidiactl";
 /// A control group refuses a device with this error, and the node's mode with `EACCES`.
 const EPERM: i32 = 1;
-const GROUP_READ_WRITE: u32 = 0o060;
 
 /// Returns the nodes of a card that is bound to NVIDIA's own driver.
 pub(super) fn of_nvidia_card(host: &DiagnosedHost, card: &PciCard) -> Vec<String> {
@@ -41,11 +40,9 @@ pub(super) fn obstacle(host: &DiagnosedHost, node: String) -> Option<ProblemCaus
 
 fn group_of(host: &DiagnosedHost, node: &str) -> NodeGroup {
     let metadata = host.locate(node).metadata().ok();
-    let Some(metadata) = metadata.filter(|metadata| metadata.mode() & GROUP_READ_WRITE == GROUP_READ_WRITE)
-    else {
+    let Some(id) = metadata.as_ref().and_then(system::files::writing_group) else {
         return NodeGroup::Nobody;
     };
-    let id = metadata.gid();
     let groups = host.read("/etc/group").unwrap_or_default();
     let name = groups.lines().find_map(|line| {
         let mut fields = line.split(':');

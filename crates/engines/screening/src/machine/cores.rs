@@ -150,28 +150,14 @@ pub fn current_core() -> Option<u16> {
     affinity::current_core()
 }
 
-/// Gives the calling thread the lowest priority, nice 19. It cannot be raised again.
-///
-/// # Errors
-/// If the system refuses, or has no priorities for single threads.
-pub fn lower_priority() -> io::Result<()> {
-    affinity::lower_priority()
-}
-
 #[cfg(target_os = "linux")]
 mod affinity {
     use std::io;
 
     pub(super) use crate::machine::affinity::current_core;
-    use rustix::{
-        io::Errno,
-        process::{getpid, setpriority_process},
-        thread::gettid,
-    };
+    use rustix::{io::Errno, process::getpid, thread::gettid};
 
     use crate::machine::affinity::{cores_of, set_cores_of};
-
-    const NICEST: i32 = 19;
 
     pub(super) fn of_process() -> Vec<u16> {
         cores_of(getpid().as_raw_pid()).unwrap_or_default()
@@ -187,10 +173,6 @@ mod affinity {
             Err(error) if Errno::from_io_error(&error) == Some(Errno::SRCH) => Ok(()),
             result => result,
         }
-    }
-
-    pub(super) fn lower_priority() -> io::Result<()> {
-        Ok(setpriority_process(Some(gettid()), NICEST)?)
     }
 }
 
@@ -212,9 +194,5 @@ mod affinity {
 
     pub(super) fn current_core() -> Option<u16> {
         None
-    }
-
-    pub(super) fn lower_priority() -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
     }
 }

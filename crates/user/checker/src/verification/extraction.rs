@@ -21,7 +21,12 @@ pub(super) fn write(spec: &JobSpec, plan: &Plan, folder: &Path) -> Result<u64, C
     let packed = kinds::of(&spec.work).packed_files(plan).ok_or_else(no_program)?;
     let mut paths = BTreeSet::new();
     for (name, bytes) in [(JOB_FILE.to_owned(), spec.to_toml().into_bytes())].into_iter().chain(packed) {
-        let path = folder.join(name);
+        let path = folder.join(&name);
+        if cfg!(windows) && system::files::plain_path(name.trim_start_matches("./")).is_none() {
+            return Err(CommandError::Input(format!(
+                "Windows has no file of the name {name:?}; extract it elsewhere"
+            )));
+        }
         // The program may also be one of its inputs.
         if paths.contains(&path) && fs::read(&path).is_ok_and(|found| found == bytes) {
             continue;

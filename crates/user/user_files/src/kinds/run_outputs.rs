@@ -10,7 +10,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, File},
     io::{self, Write as _},
-    path::{Component, Path, PathBuf},
+    path::{Path, PathBuf},
 };
 
 use job::{
@@ -19,6 +19,7 @@ use job::{
     programs::{OutputFile, ProgramStep, ProgramTasks, RunLayout},
     strict_toml::quoted,
 };
+use system::files::plain_path;
 use wire::thousands::counted;
 
 /// The name of the folder within a job's results.
@@ -57,16 +58,11 @@ fn placed_files(layout: RunLayout, index: u64, outcome: &Outcome) -> Vec<PlacedF
     for (name, run) in names.iter().zip(runs) {
         placed.extend((1_u64..).zip(run.files()).map(|(number, file)| PlacedFile {
             file,
-            own_place: is_plain(&file.path).then(|| Path::new(name).join(&file.path)),
+            own_place: plain_path(&file.path).map(|path| Path::new(name).join(path)),
             renamed_place: Path::new(&format!("{name}.renamed")).join(number.to_string()),
         }));
     }
     placed
-}
-
-/// Returns whether this system takes each part of a path for one name.
-fn is_plain(path: &str) -> bool {
-    path.split('/').all(|part| Path::new(part).components().eq([Component::Normal(part.as_ref())]))
 }
 
 /// Writes the output files of one job.

@@ -2,25 +2,25 @@
 
 use std::{
     cell::Cell,
-    os::unix::net::UnixStream,
     sync::{Mutex, OnceLock, PoisonError},
 };
 
 use gpu::exit_without_drivers;
+use system::child::ChildLink;
 
 use crate::gpus::{
     failure::CardFailure,
     protocol::{CardNotice, MAIN_CHANNEL, write_message},
 };
 
-static SOCKET: OnceLock<Mutex<UnixStream>> = OnceLock::new();
+static SOCKET: OnceLock<Mutex<ChildLink>> = OnceLock::new();
 
 thread_local! {
     /// The channel that this thread serves.
     pub(super) static CHANNEL: Cell<usize> = const { Cell::new(MAIN_CHANNEL) };
 }
 
-pub(super) fn connect(socket: UnixStream) {
+pub(super) fn connect(socket: ChildLink) {
     SOCKET.get_or_init(|| Mutex::new(socket));
 }
 

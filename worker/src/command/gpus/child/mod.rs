@@ -1,6 +1,6 @@
 //! Is the process of a card: the only place where a driver is loaded.
 //!
-//! Its standard input is a socket to the worker. One thread reads that socket and never calls the driver, so the process
+//! Its standard input is a link to the worker. One thread reads that link and never calls the driver, so the process
 //! ends with its worker whatever the driver does. Another watches the calls into the driver.
 
 mod card;
@@ -9,7 +9,6 @@ mod link;
 use std::{
     collections::{BTreeMap, VecDeque},
     io::{self, BufReader},
-    os::{fd::AsFd as _, unix::net::UnixStream},
     panic,
     sync::{
         Mutex, MutexGuard, PoisonError,
@@ -24,6 +23,7 @@ use gpu::{
     GpuError, exit_without_drivers,
     watch::{self, DriverRules},
 };
+use system::child::ChildLink;
 
 use self::card::ChannelWork;
 use super::{
@@ -47,8 +47,8 @@ pub(crate) fn run(settings: GpuDrivingArgs) -> io::Result<()> {
     // `top` would show the name of the link from which the process was started.
     #[cfg(target_os = "linux")]
     rustix::thread::set_name(c"worker-card")?;
-    let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
-    link::connect(socket.try_clone()?);
+    let socket = ChildLink::to_parent()?;
+    link::connect(socket.clone());
     watch::set_rules(DriverRules {
         timeout: settings.gpu_timeout,
         is_gentle: settings.gentle_gpu,
@@ -56,7 +56,7 @@ pub(crate) fn run(settings: GpuDrivingArgs) -> io::Result<()> {
     });
     fail_at_panics();
     let (main_queue, requests) = sync_channel(UNANSWERED_MAX);
-    thread::Builder::new().name("requests".to_owned()).spawn(move || read_requests(socket, main_queue))?;
+    thread::Builder::new().name("requests".to_owned()).spawn(move || read_requests(&socket, main_queue))?;
     thread::Builder::new().name("watchdog".to_owned()).spawn(keep_watch)?;
     serve(MAIN_CHANNEL, &requests);
     Ok(())
@@ -79,7 +79,7 @@ fn fail_at_panics() {
     }));
 }
 
-fn read_requests(socket: UnixStream, main_queue: SyncSender<QueuedRequest>) {
+fn read_requests(socket: &ChildLink, main_queue: SyncSender<QueuedRequest>) {
     let mut socket = BufReader::new(socket);
     let mut queues = BTreeMap::from([(MAIN_CHANNEL, main_queue)]);
     while let Ok(request) = read_message::<CardRequest>(&mut socket) {

@@ -9,7 +9,7 @@ use ::digits::constants::{
     DigitsError, change_of_base,
     from_decimals::{self, DecimalWords},
 };
-use arithmetic::control::Control;
+use arithmetic::{capacity, control::Control};
 use job::{
     claims::{
         CommonPrefix, Conversion, ConvertedDecimals, ENDING_DECIMALS, Excerpts, FOLLOWING_DECIMALS,
@@ -38,6 +38,7 @@ const MORE_DECIMALS_MAX: u64 = 4 * FOLLOWING_DECIMALS;
 impl ComputeKind for Conversion {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         let file = DecimalsReader::new(&self.file, Radix::Decimal, self.decimals, control)?;
+        capacity::check_decimals(self.decimals)?;
         let is_valid = (1..=CLAIM_WINDOWS_MAX).contains(&self.windows)
             && self.after <= self.decimals
             && (self.windows - 1).saturating_mul(self.stride) <= self.after;
@@ -59,6 +60,7 @@ impl<C: TaskConstant<Digits: ComputeKind>> ComputeKind for FileComparison<C> {
     /// The formula `integer-root` squares the file's number, and takes the root only to locate an error.
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         let file = DecimalsReader::new(&self.file, Radix::Decimal, self.decimals, control)?;
+        capacity::check_decimals(self.decimals)?;
         let mut squared = None;
         if formula == Formula::IntegerRoot
             && self.decimals > HEAD_DECIMALS

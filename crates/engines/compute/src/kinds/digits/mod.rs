@@ -70,6 +70,7 @@ impl From<DigitsError> for EngineError {
         match error {
             DigitsError::Cancelled(cancelled) => Self::Cancelled(cancelled),
             DigitsError::Hardware(fault) => Self::Hardware(fault),
+            DigitsError::NumberTooLong(error) => Self::NumberTooLong(error),
             other => Self::Impossible(Box::new(other)),
         }
     }

@@ -1,0 +1,114 @@
+//! Creates private files, renames, reads and writes at offsets, and measures disks.
+
+use std::{
+    fs::{self, File, Metadata},
+    io,
+    ops::Range,
+    path::{Component, Path, PathBuf},
+};
+
+use tempfile::NamedTempFile;
+
+use crate::native::files as native;
+
+/// Tells a user how to make a file private.
+pub const MAKE_PRIVATE_ADVICE: &str = native::MAKE_PRIVATE_ADVICE;
+
+/// Creates a file for writing, which only this user may open.
+///
+/// # Errors
+/// Any I/O error, such as that the file exists.
+pub fn create_private_file(path: &Path) -> io::Result<File> {
+    native::create_private_file(path)
+}
+
+/// Creates a folder that only this user may open, with its parents. An existing folder stays as it is.
+///
+/// # Errors
+/// Any I/O error.
+pub fn create_private_folder(path: &Path) -> io::Result<()> {
+    native::create_private_folder(path)
+}
+
+/// Returns whether other users than the administrators are known to have access.
+pub fn is_open_to_others(file: &File) -> bool {
+    native::is_open_to_others(file)
+}
+
+/// Returns the id of the group that may read and write the file. Windows has no such group.
+pub fn writing_group(file: &Metadata) -> Option<u32> {
+    native::writing_group(file)
+}
+
+/// Renames a file or a folder. On Windows it tries again for some seconds while a file is open, as a virus scanner's is.
+///
+/// # Errors
+/// Any I/O error.
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    native::rename(from, to)
+}
+
+/// Gives a temporary file its name by [`rename`]. On Windows, the file's own `persist` replaces no file that is being read.
+///
+/// # Errors
+/// Any I/O error. The temporary file is then removed.
+pub fn persist(file: NamedTempFile, path: &Path) -> io::Result<()> {
+    let temporary = file.into_temp_path().keep()?;
+    rename(&temporary, path).inspect_err(|_| drop(fs::remove_file(&temporary)))
+}
+
+/// Converts a relative path with slashes. Returns `None` unless this system takes each part for one ordinary name, and
+/// keeps it as it is.
+pub fn plain_path(path: &str) -> Option<PathBuf> {
+    let is_plain = |name: &str| {
+        Path::new(name).components().eq([Component::Normal(name.as_ref())]) && !native::is_special_name(name)
+    };
+    path.split('/').map(|name| is_plain(name).then_some(name)).collect()
+}
+
+/// Reads some bytes at an offset. The file's cursor may move.
+///
+/// # Errors
+/// Any I/O error.
+pub fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+    native::read_at(file, buffer, offset)
+}
+
+/// Writes at an offset. Several threads may do so at once, and the file's cursor may move.
+///
+/// # Errors
+/// Any I/O error.
+pub fn write_all_at(file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
+    native::write_all_at(file, bytes, offset)
+}
+
+/// Returns the space that a file takes, without its holes.
+pub fn occupied_bytes(file: &Metadata) -> u64 {
+    native::occupied_bytes(file)
+}
+
+/// Returns whether the file system is known to store nothing for this range. The file's cursor may move.
+pub fn is_hole(file: &File, range: Range<u64>) -> bool {
+    native::is_hole(file, range)
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct DiskSpace {
+    pub total_bytes: u64,
+    /// What this user may still fill.
+    pub free_bytes: u64,
+}
+
+/// Measures the disk of a folder. Returns `None` if it tells no limit.
+pub fn disk_space(folder: &Path) -> Option<DiskSpace> {
+    let (total_bytes, free_bytes) = native::total_and_free_bytes(folder)?;
+    (total_bytes > 0).then_some(DiskSpace { total_bytes, free_bytes })
+}
+
+/// Returns standard input without the buffer of [`io::stdin`].
+///
+/// # Errors
+/// If the process has none.
+pub fn standard_input() -> io::Result<File> {
+    native::standard_input()
+}

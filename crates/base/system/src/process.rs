@@ -1,0 +1,59 @@
+//! Measures this process and its children, and adjusts its threads and limits.
+
+use std::{io, time::Duration};
+
+use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
+
+use crate::native::process as native;
+
+#[derive(Debug, Clone, Copy)]
+pub struct ResourceUse {
+    /// On Unix, this includes the children that were reaped.
+    pub processor_time: Duration,
+    pub resident_bytes: u64,
+}
+
+/// Returns what this process and these of its children use together. A child that is gone adds nothing.
+pub fn resource_use(children: impl Iterator<Item = u32>) -> Option<ResourceUse> {
+    let own = Pid::from_u32(std::process::id());
+    let ids: Vec<Pid> = children.map(Pid::from_u32).chain([own]).collect();
+    let mut system = System::new().ok()?;
+    let figures = ProcessRefreshKind::nothing().without_tasks().with_cpu().with_memory();
+    system.refresh_processes_specifics(ProcessesToUpdate::Some(&ids), false, figures);
+    system.process(own)?;
+    let mut sum = ResourceUse { processor_time: native::time_of_reaped_children(), resident_bytes: 0 };
+    for process in ids.iter().filter_map(|id| system.process(*id)) {
+        sum.processor_time += Duration::from_millis(process.accumulated_cpu_time());
+        sum.resident_bytes += process.memory();
+    }
+    Some(sum)
+}
+
+/// The system's id of a thread. It may be reused once the thread has ended.
+#[derive(Debug, Clone, Copy)]
+pub struct OsThread(u32);
+
+impl OsThread {
+    pub fn current() -> Self {
+        Self(native::this_thread())
+    }
+
+    /// Gives the thread the lowest priority, for good.
+    ///
+    /// # Errors
+    /// If the system refuses or, like macOS, has no priorities for single threads.
+    pub fn lower_priority(self) -> io::Result<()> {
+        native::lower_priority(self.0)
+    }
+}
+
+/// Raises the limit on open files to `wanted` if it is lower, as far as the system allows. Returns the limit that then
+/// applies, if there is one.
+pub fn raise_open_files_limit(wanted: u64) -> Option<u64> {
+    native::raise_open_files_limit(wanted)
+}
+
+/// Ends the process without running the exit handlers of any library.
+pub fn exit_at_once(code: u8) -> ! {
+    native::exit_at_once(code)
+}

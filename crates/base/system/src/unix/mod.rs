@@ -1,0 +1,7 @@
+//! Implements the public modules for Linux and macOS.
+
+pub(crate) mod child;
+pub(crate) mod files;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod math;
+pub(crate) mod process;

@@ -1,0 +1,8 @@
+//! Implements the public modules for Windows.
+
+mod access;
+mod calls;
+pub(crate) mod child;
+pub(crate) mod files;
+mod math;
+pub(crate) mod process;
