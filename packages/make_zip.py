@@ -16,8 +16,8 @@ ROOT = Path(__file__).resolve().parent.parent
 EXECUTABLES = ["coordinator.exe", "worker.exe"]
 # Every Windows 10 has these. The worker loads Vulkan's library, which comes with a card's driver, only when it needs it.
 SYSTEM_LIBRARIES = re.compile(
-    r"(api-ms-win-core-[a-z0-9-]+|advapi32|bcrypt|bcryptprimitives|combase|iphlpapi|kernel32|msvcrt|ntdll|ole32|oleaut32"
-    r"|pdh|powrprof|psapi|shell32|user32|userenv|ws2_32)\.dll",
+    r"(api-ms-win-core-[a-z0-9-]+|advapi32|bcrypt|bcryptprimitives|combase|dxgi|iphlpapi|kernel32|msvcrt|ntdll|ole32|oleaut32"
+    r"|pdh|powrprof|psapi|rpcrt4|shell32|user32|userenv|ws2_32)\.dll",
     re.IGNORECASE,
 )
 # The executables contain a part of this C library.

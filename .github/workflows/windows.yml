@@ -19,7 +19,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: make windows-zip
       - name: Build the tests of the calls into Windows
-        run: scripts/cross-cargo x86_64-pc-windows-gnu build --package quorate-system --test system
+        run: scripts/cross-cargo x86_64-pc-windows-gnu build --profile dist --package quorate-system --test system
       - uses: actions/upload-artifact@v4
         with:
           name: packages-windows
@@ -28,7 +28,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: tests-windows
-          path: target/platforms/x86_64-pc-windows-gnu/debug/deps/system-*.exe
+          path: target/platforms/x86_64-pc-windows-gnu/dist/deps/system-*.exe
           if-no-files-found: error
 
   try:

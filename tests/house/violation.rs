@@ -54,6 +54,11 @@ pub(crate) const EXCEPTIONS: &[Exception] = &[
         location: "coordinator/src/commands/screen/series.rs",
         reason: "`coordinator screen` writes a screening's job from its flags",
     },
+    Exception {
+        rule: "sleep",
+        location: "crates/base/system/tests/system/children.rs",
+        reason: "a child plays a stuck process, which its test kills",
+    },
 ];
 
 /// Fails the test if a violation has no exception for `rule`, or if an exception is unused.

@@ -144,6 +144,9 @@ async fn run_embedded(
         GpuUse::for_job(&job.plan, &job.spec.policy, arguments.preference.prefer_gpu)
     };
     let programs = job.plan.runs_programs();
+    if programs {
+        system::UnixFeature::Programs.require()?;
+    }
     let config = EmbeddedConfig {
         liar: arguments.embedded_liar,
         gpus,

@@ -1,6 +1,12 @@
 //! Decides whether an embedded cluster may use cards, and starts the process that then holds its workers.
 
-use std::{env, ffi::OsString, fs, io, path::Path, process::Stdio};
+use std::{
+    env,
+    ffi::OsString,
+    io::{self, Write as _},
+    path::Path,
+    process::Stdio,
+};
 
 use cli::worker_args::GpuDrivingArgs;
 use job::{plan::Plan, policy::Policy, task::Weight};
@@ -59,6 +65,15 @@ fn may_have_card() -> bool {
         || DRIVER_VARIABLES.iter().any(|name| env::var_os(name).is_some())
 }
 
+/// Writes the token to a private file, and returns the argument that names it. Other users may enter the folder.
+fn write_token(folder: &Path, token: &str) -> io::Result<OsString> {
+    let path = folder.join("token");
+    system::files::create_private_file(&path)?.write_all(token.as_bytes())?;
+    let mut argument = OsString::from("@");
+    argument.push(path);
+    Ok(argument)
+}
+
 /// Starts `workers` in the executable `worker` beside this one. It exits when its standard input is closed.
 pub(super) fn start_process(
     workers: &EmbeddedWorkers,
@@ -66,11 +81,7 @@ pub(super) fn start_process(
     gpus: GpuUse,
     driving: GpuDrivingArgs,
 ) -> io::Result<Child> {
-    let token_file = workers.dir.join("token");
-    // Only the owner can read the directory, so the token is safe there.
-    fs::write(&token_file, token.to_text())?;
-    let mut at_token = OsString::from("@");
-    at_token.push(token_file);
+    let at_token = write_token(&workers.dir, &token.to_text())?;
     let mut command =
         Command::new(env::current_exe()?.with_file_name(format!("worker{}", env::consts::EXE_SUFFIX)));
     command.args(["--config", "", "--log", "off,worker::gpus=warn", "--log-format", "json"]);
@@ -110,6 +121,14 @@ mod tests {
     use job::JobSpec;
 
     use super::*;
+
+    #[test]
+    fn other_users_cannot_read_the_token() {
+        let folder = tempfile::tempdir().expect("a folder");
+        write_token(folder.path(), "secret").expect("room");
+        let file = std::fs::File::open(folder.path().join("token")).expect("it was written");
+        assert!(!system::files::is_open_to_others(&file));
+    }
 
     #[test]
     fn decimals_get_a_card_from_a_million_on() {

@@ -139,9 +139,11 @@ impl AloneError {
     /// Returns the exit code, from the table in `cli::exit`.
     pub fn exit_code(&self) -> u8 {
         match self {
-            Self::Job(UnusableJob::Invalid(_)) | Self::Formula { .. } | Self::Exists(_) | Self::NoKernel => {
-                exit::NEITHER
-            }
+            Self::Job(UnusableJob::Invalid(_))
+            | Self::Formula { .. }
+            | Self::Exists(_)
+            | Self::NoKernel
+            | Self::NoSandbox(NoSandbox::NotOnWindows(_)) => exit::NEITHER,
             Self::GpuFailed { .. } => exit::BROKEN,
             Self::Engine { .. } | Self::Differs { .. } => exit::INCOMPLETE,
             Self::Job(UnusableJob::Unreadable { .. })

@@ -70,7 +70,7 @@ pub(crate) enum WorkerExitError {
     /// There is no token, and no coordinator has admitted the worker before.
     #[error(
         "no coordinator has admitted this worker yet, so it needs a join token: write the line that `coordinator token \
-         --operator NAME` prints into a file, and name it with --join @FILE"
+         --operator NAME` prints into a file, and name it with --join \"@FILE\""
     )]
     NoToken,
     /// The token cannot be read from its file or from standard input.
@@ -183,6 +183,7 @@ async fn stop_at_signal(drain: CancellationToken, drain_timeout: Duration, stop:
         // The timeout and a second signal both end the drain.
         let _ = tokio::time::timeout(drain_timeout, second_signal).await;
     }
+    tracing::info!("stopping");
     stop.cancel();
 }
 
@@ -259,6 +260,9 @@ fn start_runtime() -> Result<tokio::runtime::Runtime, WorkerExitError> {
 fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     if let Some(warning) = arguments.computing.misbehave.as_ref().and_then(Misbehaviour::retirement_warning) {
         tracing::warn!("{warning}");
+    }
+    if arguments.computing.programs {
+        system::UnixFeature::Programs.require().map_err(NoSandbox::from)?;
     }
     let parse = |text: &String| text.parse().unwrap_or_else(|never| match never {});
     let choices: Vec<GpuChoice> = arguments.computing.gpu.iter().map(parse).collect();

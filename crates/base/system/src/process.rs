@@ -1,10 +1,17 @@
 //! Measures this process and its children, and adjusts its threads and limits.
 
-use std::{io, time::Duration};
+use std::{
+    io,
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
 
 use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
 
 use crate::native::process as native;
+
+/// Kept between readings, because the first one also examines every core.
+static KNOWN: Mutex<Option<System>> = Mutex::new(None);
 
 #[derive(Debug, Clone, Copy)]
 pub struct ResourceUse {
@@ -17,9 +24,18 @@ pub struct ResourceUse {
 pub fn resource_use(children: impl Iterator<Item = u32>) -> Option<ResourceUse> {
     let own = Pid::from_u32(std::process::id());
     let ids: Vec<Pid> = children.map(Pid::from_u32).chain([own]).collect();
-    let mut system = System::new().ok()?;
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    if known.is_none() {
+        // sysinfo would keep a file open for each process.
+        sysinfo::set_open_files_limit(0);
+        *known = System::new().ok();
+    }
+    let system = known.as_mut()?;
+    // sysinfo forgets a former child only when it is asked about it.
+    let former = system.processes().keys().filter(|id| !ids.contains(id));
+    let asked: Vec<Pid> = former.chain(&ids).copied().collect();
     let figures = ProcessRefreshKind::nothing().without_tasks().with_cpu().with_memory();
-    system.refresh_processes_specifics(ProcessesToUpdate::Some(&ids), false, figures);
+    system.refresh_processes_specifics(ProcessesToUpdate::Some(&asked), true, figures);
     system.process(own)?;
     let mut sum = ResourceUse { processor_time: native::time_of_reaped_children(), resident_bytes: 0 };
     for process in ids.iter().filter_map(|id| system.process(*id)) {

@@ -196,7 +196,12 @@ impl ClientEndpoints {
             SocketAddr::V4(_) => (&mut self.v4, SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))),
             SocketAddr::V6(_) => (&mut self.v6, SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0))),
         };
-        let socket = counted_udp(UdpSocket::bind(local)?)?;
+        let socket = UdpSocket::bind(local)?;
+        if cfg!(windows) {
+            // Its default of 64 KB would drop the packets of a single download.
+            crate::port::enlarge_buffers(&socket);
+        }
+        let socket = counted_udp(socket)?;
         if let Some(endpoint) = cached {
             endpoint.rebind_abstract(socket)?;
             return Ok(endpoint.clone());

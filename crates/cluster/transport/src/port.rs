@@ -58,7 +58,7 @@ impl UdpPort {
 /// Enlarges the socket's buffers. All connections share this socket, and a thousand peers that respond at
 /// once would overflow the default size many times. The dropped packets would be resent only after their loss
 /// is detected.
-fn enlarge_buffers(socket: &UdpSocket) {
+pub(crate) fn enlarge_buffers(socket: &UdpSocket) {
     let socket = SockRef::from(socket);
     // The operating system may grant less, which only reduces throughput.
     let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);

@@ -118,8 +118,12 @@ pub enum GpuError {
 
 fn remedies(problems: &[GpuProblem]) -> String {
     if problems.is_empty() {
-        return "install a Vulkan driver (mesa-vulkan-drivers has a software one), or omit --gpu to compute on the CPU"
-            .to_owned();
+        let source = if cfg!(windows) {
+            "it comes with the driver from the card's maker"
+        } else {
+            "mesa-vulkan-drivers has a software one"
+        };
+        return format!("install a Vulkan driver ({source}), or omit --gpu to compute on the CPU");
     }
     let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
     format!("omit --gpu to compute on the CPU, or mend this:\n  {}", lines.join("\n  "))

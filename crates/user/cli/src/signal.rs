@@ -90,7 +90,7 @@ fn listen() -> std::io::Result<impl Future<Output = Signal>> {
 
     // Unlike on Unix, tokio lets a signal end the process while it has no listener.
     static KEPT: std::sync::Once = std::sync::Once::new();
-    KEPT.call_once(|| std::mem::forget(ctrl_c()));
+    KEPT.call_once(|| std::mem::forget((ctrl_c(), ctrl_break())));
     let mut interrupt = ctrl_c()?;
     let mut break_key = ctrl_break()?;
     let mut close = ctrl_close()?;

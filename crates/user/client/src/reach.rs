@@ -121,11 +121,10 @@ pub fn target(reach: &Reach) -> Result<Target, CommandError> {
         return Ok(target);
     }
     default_target(reach)?.ok_or_else(|| {
-        CommandError::Input(
-            "no coordinator is configured: name one with --coordinator or QUORATE_COORDINATOR, or start one with \
-             `coordinator serve`"
-                .to_owned(),
-        )
+        let or_start = if cfg!(windows) { "" } else { ", or start one with `coordinator serve`" };
+        CommandError::Input(format!(
+            "no coordinator is configured: name one with --coordinator or QUORATE_COORDINATOR{or_start}"
+        ))
     })
 }
 
