@@ -26,8 +26,6 @@ pub fn resource_use(children: impl Iterator<Item = u32>) -> Option<ResourceUse> 
     let ids: Vec<Pid> = children.map(Pid::from_u32).chain([own]).collect();
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     if known.is_none() {
-        // sysinfo would keep a file open for each process.
-        sysinfo::set_open_files_limit(0);
         *known = System::new().ok();
     }
     let system = known.as_mut()?;
