@@ -1,5 +1,5 @@
-//! Replaces two functions of glibc, whose current versions would make the executables need glibc 2.35. Only naga calls
-//! them, to fold `asinh` in a shader.
+//! Replaces two functions of glibc, whose current versions would make the executables need glibc 2.35. naga calls them
+//! to fold `asinh` in a shader, and a driver that the process loads gets them too.
 
 // SAFETY: this is the signature in C.
 #[unsafe(no_mangle)]
