@@ -90,10 +90,10 @@ class OnTheCpu(WindowsCluster):
         self.assertEqual((report["accepted"], report["dissenters"]), (1, []))
         self.assertEqual(self.status("windows")["ballots"], 1)
 
-    def test_a_screening(self):
+    def test_a_screening_finds_no_error_and_says_that_it_pins_no_core(self):
         done = self.client("screen", "--for", "2s")
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, "windows.*pass")
+        self.assertEqual(done.returncode, 3, done.stdout + done.stderr)
+        self.assertIn("cpu of windows: no error, but unpinned", done.stdout)
 
     def test_a_program_goes_to_the_others(self):
         shutil.copy(READY_MADE / "programs.wat", self.folder)
@@ -112,8 +112,8 @@ class OnLavapipe(WindowsCluster):
                     found.append(int(path.parent.name))
         return found
 
-    def agree_on_card(self, text, conclusion):
-        verdicts = report_in(self.agree(text, conclusion))["verdicts"]
+    def agree_on_card(self, text, conclusion, policy=""):
+        verdicts = report_in(self.agree(text, conclusion, policy))["verdicts"]
         engines = [ballot["domain"]["engine"] for verdict in verdicts for ballot in verdict["ballots"] if ballot["name"] == "windows"]
         self.assertIn("gpu", engines, self.logs())
 
@@ -123,7 +123,7 @@ class OnLavapipe(WindowsCluster):
         self.agree_on_card(HEXADECIMAL, "value")
         self.agree_on_card(job("expressions", 'check = ["for n in 1..=10^7: (n^2 + n) % 2 == 0"]'), "holds")
         self.agree_on_card(pi(1_000_000), "value")
-        self.agree_on_card(re.sub(r"decimals = \S+", "decimals = 1_000_000", ready_made("pi-series")), "value")
+        self.agree_on_card(re.sub(r"decimals = \S+", "decimals = 1_000_000", ready_made("pi-series")), "value", 'distinct = ["formula"]')
         self.agree_on_card(job("digits", 'constant = "pi^2 / 6"\ndecimals = 1_000_000'), "value")
         shutil.copy(self.agree(pi(300_000), "value") / "value.txt", self.folder / "pi.txt")
         self.agree_on_card(job("digits", 'constant = "pi"\nclaim = "pi.txt"\nmethod = "window"'), "holds")
@@ -145,7 +145,7 @@ class OnLavapipe(WindowsCluster):
 
 class LifeOfAWorker(WindowsCluster):
     def test_a_killed_worker_resumes_from_its_checkpoint(self):
-        worker = self.join_windows("--checkpoint-every", "0s")
+        worker = self.join_windows("--checkpoint-every", "0s", "--log", "info,worker=debug")
         submit = self.start_job(pi(1_000_000) + ALONE)
         self.wait_for("windows", "kept a checkpoint")
         worker.kill()
@@ -179,9 +179,9 @@ class LifeOfAWorker(WindowsCluster):
     def test_only_its_user_can_read_its_key(self):
         self.assertRegex(self.zip.run("worker", "--print-config"), r"AppData\\+Local\\+quorate\\+worker")
         worker = self.join_windows()
-        # Wine keeps an access list as a mode.
+        # Wine keeps an access list as a mode, in which the group always gets what the user gets.
         key = self.folder / "windows/node.key"
-        self.assertEqual([path.stat().st_mode & 0o077 for path in [key, key.parent]], [0, 0])
+        self.assertEqual([path.stat().st_mode & 0o007 for path in [key, key.parent]], [0, 0])
         self.assertNotIn("WARN", self.log("windows"))
         worker.kill()
         worker.wait()

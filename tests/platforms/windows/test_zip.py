@@ -35,7 +35,7 @@ class SinglePc(unittest.TestCase):
 
     def test_a_job_may_have_the_name_of_a_device(self):
         self.coordinator("submit", "-", typed='name = "aux"\nkind = "expressions"\n[expressions]\ncheck = ["6 * 7"]')
-        self.assertEqual((self.zip.folder / "results/job-aux/value.txt").read_text().strip(), "42")
+        self.assertEqual((self.zip.folder / "results/job-aux/value.txt").read_text(), "42\t6 * 7\n")
 
     def test_what_windows_lacks_is_refused_in_one_sentence(self):
         for command, code, lack in [

@@ -2,6 +2,7 @@
 
 pub(crate) mod child;
 pub(crate) mod files;
+pub(crate) mod machine;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod math;
 pub(crate) mod process;

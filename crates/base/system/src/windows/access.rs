@@ -6,10 +6,12 @@ use windows_sys::Win32::{
     Foundation::LocalFree,
     Security::{
         ACCESS_ALLOWED_ACE, ACE_HEADER, ACL, ACL_REVISION, AddAccessAllowedAceEx,
-        Authorization::{GetSecurityInfo, SE_FILE_OBJECT, SetSecurityInfo},
+        Authorization::{GetSecurityInfo, SE_FILE_OBJECT},
         CONTAINER_INHERIT_ACE, DACL_SECURITY_INFORMATION, EqualSid, GetAce, GetTokenInformation,
-        InitializeAcl, IsWellKnownSid, OBJECT_INHERIT_ACE, PROTECTED_DACL_SECURITY_INFORMATION, PSID,
-        TOKEN_QUERY, TOKEN_USER, TokenUser, WinBuiltinAdministratorsSid, WinLocalSystemSid,
+        InitializeAcl, InitializeSecurityDescriptor, IsWellKnownSid, OBJECT_INHERIT_ACE,
+        PROTECTED_DACL_SECURITY_INFORMATION, PSID, SE_DACL_PROTECTED, SECURITY_DESCRIPTOR,
+        SetKernelObjectSecurity, SetSecurityDescriptorControl, SetSecurityDescriptorDacl, TOKEN_QUERY,
+        TOKEN_USER, TokenUser, WinBuiltinAdministratorsSid, WinLocalSystemSid,
     },
     Storage::FileSystem::FILE_ALL_ACCESS,
     System::Threading::{GetCurrentProcess, OpenProcessToken},
@@ -20,6 +22,7 @@ use super::calls::{check, check_code, own_handle, size_bytes};
 /// Aligned room for a short header and one security identifier, which has at most 68 bytes.
 type IdentifierRoom = [u64; 16];
 const ACCESS_ALLOWED_ACE_TYPE: u8 = 0;
+const SECURITY_DESCRIPTOR_REVISION: u32 = 1;
 
 /// Calls `work` with the identifier of this process's user, which is valid meanwhile.
 fn with_own_user<T>(work: impl FnOnce(PSID) -> io::Result<T>) -> io::Result<T> {
@@ -45,18 +48,24 @@ fn with_own_user<T>(work: impl FnOnce(PSID) -> io::Result<T>) -> io::Result<T> {
 }
 
 /// Admits this user alone, also to what is created in a folder later. The handle needs `READ_CONTROL` and `WRITE_DAC`.
+///
+/// `SetSecurityInfo` would also change what a folder holds already, but under wine it adds the entries of the parent.
 pub(super) fn admit_only_own_user(file: &File) -> io::Result<()> {
     let inheritance = if file.metadata()?.is_dir() { OBJECT_INHERIT_ACE | CONTAINER_INHERIT_ACE } else { 0 };
     // A protected list inherits no entries.
     let parts = DACL_SECURITY_INFORMATION | PROTECTED_DACL_SECURITY_INFORMATION;
     let mut room = IdentifierRoom::default();
     let list = room.as_mut_ptr().cast::<ACL>();
-    // SAFETY: the list has the stated size, and the handle and the identifier are valid.
+    let mut descriptor = SECURITY_DESCRIPTOR::default();
+    let descriptor = (&raw mut descriptor).cast();
+    // SAFETY: the list has the stated size and outlives the descriptor, and the handle and the identifier are valid.
     with_own_user(|user| unsafe {
         check(InitializeAcl(list, size_bytes::<IdentifierRoom>(), ACL_REVISION))?;
         check(AddAccessAllowedAceEx(list, ACL_REVISION, inheritance, FILE_ALL_ACCESS, user))?;
-        let handle = file.as_raw_handle();
-        check_code(SetSecurityInfo(handle, SE_FILE_OBJECT, parts, null_mut(), null_mut(), list, null_mut()))
+        check(InitializeSecurityDescriptor(descriptor, SECURITY_DESCRIPTOR_REVISION))?;
+        check(SetSecurityDescriptorDacl(descriptor, 1, list, 0))?;
+        check(SetSecurityDescriptorControl(descriptor, SE_DACL_PROTECTED, SE_DACL_PROTECTED))?;
+        check(SetKernelObjectSecurity(file.as_raw_handle(), parts, descriptor))
     })
 }
 

@@ -4,5 +4,6 @@ mod access;
 mod calls;
 pub(crate) mod child;
 pub(crate) mod files;
+pub(crate) mod machine;
 mod math;
 pub(crate) mod process;

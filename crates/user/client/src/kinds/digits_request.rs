@@ -120,7 +120,7 @@ pub fn constant_in(text: &str) -> Option<String> {
 pub fn advice(constant: &str, decimals: u64) -> String {
     // Within double quotes, a shell takes `!` for its history.
     let quote = if constant.contains('!') { '\'' } else { '"' };
-    format!("for any number of decimals, run `coordinator digits {quote}{constant}{quote} {decimals}`")
+    format!("to choose the number of decimals, run `coordinator digits {quote}{constant}{quote} {decimals}`")
 }
 
 #[derive(Debug, thiserror::Error)]
