@@ -6,6 +6,7 @@
 pub mod child;
 pub mod files;
 pub mod machine;
+pub mod pages;
 pub mod process;
 pub mod shell;
 #[cfg(unix)]

@@ -5,4 +5,5 @@ pub(crate) mod files;
 pub(crate) mod machine;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod math;
+pub(crate) mod pages;
 pub(crate) mod process;

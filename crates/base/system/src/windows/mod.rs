@@ -4,6 +4,9 @@ mod access;
 mod calls;
 pub(crate) mod child;
 pub(crate) mod files;
+#[cfg(feature = "gmp")]
+mod gmp_memory;
 pub(crate) mod machine;
 mod math;
+pub(crate) mod pages;
 pub(crate) mod process;

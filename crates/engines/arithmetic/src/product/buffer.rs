@@ -11,7 +11,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use memmap2::MmapMut;
+use system::pages::FreshPages;
 
 use super::block::FftBlock;
 
@@ -44,17 +44,12 @@ fn release_mappings() {
 }
 
 /// Maps at least `blocks` blocks. Returns `None` if the system refuses.
-fn map(blocks: usize) -> Option<MmapMut> {
-    let mapped =
-        MmapMut::map_anon((blocks * size_of::<FftBlock>()).next_multiple_of(HUGE_PAGE_BYTES)).ok()?;
-    // Ignore failure, because ordinary pages work too.
-    #[cfg(target_os = "linux")]
-    let _ = mapped.advise(memmap2::Advice::HugePage);
-    Some(mapped)
+fn map(blocks: usize) -> Option<FreshPages> {
+    FreshPages::new((blocks * size_of::<FftBlock>()).next_multiple_of(HUGE_PAGE_BYTES)).ok()
 }
 
 struct SharedMapping {
-    memory: MmapMut,
+    memory: FreshPages,
     /// The first block of `memory`.
     first: BlockPointer,
     /// The blocks that buffers hold, in ascending order.
@@ -71,7 +66,7 @@ unsafe impl Send for BlockPointer {}
 unsafe impl Sync for BlockPointer {}
 
 impl BlockPointer {
-    fn of(memory: &mut MmapMut) -> Self {
+    fn of(memory: &mut FreshPages) -> Self {
         Self(NonNull::from(&mut **memory).cast())
     }
 }
@@ -93,7 +88,7 @@ enum FftAllocation {
     /// At least as long as the buffer.
     Heap(Vec<FftBlock>),
     /// Returns to the system when it is dropped.
-    Own(MmapMut),
+    Own(FreshPages),
     /// The blocks from `start` on of the [`SharedMapping`] that begins at `mapping`.
     Shared { mapping: BlockPointer, start: usize },
 }

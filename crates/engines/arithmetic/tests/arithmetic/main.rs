@@ -1,4 +1,5 @@
 //! Tests products and residues against GMP.
 
+mod long_numbers;
 mod products;
 mod residues;

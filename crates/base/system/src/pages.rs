@@ -1,0 +1,36 @@
+//! Takes memory straight from the system.
+
+use std::{
+    io,
+    ops::{Deref, DerefMut},
+};
+
+use crate::native::pages as native;
+
+/// Zero bytes that begin at a page, and return to the system when they are dropped. On Linux the pages are huge if possible.
+#[derive(Debug)]
+pub struct FreshPages(native::Pages);
+
+impl FreshPages {
+    /// # Errors
+    /// If the system has too little memory.
+    pub fn new(length_bytes: usize) -> io::Result<Self> {
+        native::allocate(length_bytes).map(Self)
+    }
+}
+
+impl Deref for FreshPages {
+    type Target = [u8];
+
+    #[inline]
+    fn deref(&self) -> &[u8] {
+        self.0.as_ref()
+    }
+}
+
+impl DerefMut for FreshPages {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut [u8] {
+        self.0.as_mut()
+    }
+}
