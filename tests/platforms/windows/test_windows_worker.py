@@ -17,7 +17,7 @@ from mixed_cluster import (
     ready_made,
     report_in,
 )
-from unpacked_zip import UnpackedZip
+from unpacked_zip import CRASH, UnpackedZip
 
 ALONE = '\n[policy]\ntolerate = 0\nlease = "1m"\n'
 HEXADECIMAL = job("hex-digits", 'constant = "pi"\nafter = 100_000\ndigits = 32')
@@ -48,6 +48,9 @@ class WindowsCluster(MixedCluster):
     def setUp(self):
         super().setUp()
         self.zip = UnpackedZip(self.folder)
+
+    def tearDown(self):
+        self.assertNotIn(CRASH, self.logs())
 
     def join_windows(self, *flags):
         return self.join("windows", self.zip.command("worker"), *flags)

@@ -52,5 +52,10 @@ class SinglePc(unittest.TestCase):
             with self.subTest(command):
                 self.assertRegex(self.zip.run(*command.split(), code=code), rf"\Aerror: .*Quorate on Windows {lack}[^\n]*\n\Z")
 
+    def test_the_allocator_has_started_and_keeps_an_arena(self):
+        self.zip.environment["MIMALLOC_VERBOSE"] = "1"
+        for program in ["coordinator", "worker"]:
+            self.assertRegex(self.zip.run(program, "--version"), r"mimalloc: reserved \d+ KiB")
+
     def test_too_long_a_number_is_refused(self):
         self.assertIn(TOO_LONG, self.coordinator("digits", "pi", "480000001", code=3))

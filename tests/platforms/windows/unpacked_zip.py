@@ -6,6 +6,8 @@ import zipfile
 
 WINE = [] if os.name == "nt" else ["wine"]
 TIMEOUT_S = 900
+# Wine prints this for a crash, which need not change the exit code of a process that is ending.
+CRASH = "wine: Unhandled"
 
 
 class UnpackedZip:
@@ -28,5 +30,5 @@ class UnpackedZip:
             command, cwd=self.folder, env=self.environment, input=typed, capture_output=True, encoding="utf-8", timeout=TIMEOUT_S, check=False
         )
         printed = done.stdout + done.stderr
-        assert done.returncode == code, f"{command} ended with code {done.returncode}:\n{printed}"
+        assert done.returncode == code and CRASH not in printed, f"{command} ended with code {done.returncode}:\n{printed}"
         return printed
