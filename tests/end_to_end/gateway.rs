@@ -64,6 +64,7 @@ impl Gateway {
         Self { address: address.to_owned(), key: key.trim().to_owned(), process }
     }
 
+    #[cfg(target_os = "linux")]
     pub(crate) fn process(&mut self) -> &mut Process {
         &mut self.process
     }
