@@ -49,7 +49,7 @@ use record::{
 use vote::Machine;
 use wire::{
     audited::Audited,
-    ballot::ReplicaId,
+    ballot::{Ballot, ReplicaId},
     digest::Digest,
     domain::Engine,
     identity::NodeId,
@@ -153,9 +153,9 @@ impl Invariants {
     /// Checks a ballot that the machine refused.
     ///
     /// # Errors
-    /// Fails if the replica was leased to this worker.
-    pub fn refused(&self, worker: u32, replica: &ReplicaId, machine: &Machine) -> Result<(), Violation> {
-        refused::check(worker, replica, machine)
+    /// Fails if the ballot answers a lease of its worker.
+    pub fn refused(&self, ballot: &Ballot, machine: &Machine) -> Result<(), Violation> {
+        refused::check(ballot, machine)
     }
 
     /// Records that a worker connected. It has until `due_ms` to acknowledge the corrections that it missed.

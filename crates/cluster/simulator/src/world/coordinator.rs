@@ -220,10 +220,13 @@ impl<D: SimDecider> World<D> {
         if let Some(transcript) = self.transcript.as_mut().filter(|_| audit.is_none()) {
             transcript.ballot(replica, from, digest, self.network.now_us());
         }
-        let signed = SignedBallot { ballot, bundle: None, signature: Signature([0; 64]) };
-        let ballot = AuthenticBallot::assume_authentic(signed);
-        let input =
-            Input::BallotCast { ballot, outcome_held: self.scenario.inline_outcomes, compute_us, unit: None };
+        let signed = SignedBallot { ballot: ballot.clone(), bundle: None, signature: Signature([0; 64]) };
+        let input = Input::BallotCast {
+            ballot: AuthenticBallot::assume_authentic(signed),
+            outcome_held: self.scenario.inline_outcomes,
+            compute_us,
+            unit: None,
+        };
         let rejected_before = self.counts.rejected;
         self.handle_input_then(input, |world| {
             // A ballot on a settled task does not count.
@@ -242,7 +245,7 @@ impl<D: SimDecider> World<D> {
             }
         })?;
         if self.counts.rejected > rejected_before {
-            self.invariants.refused(from, &replica, self.driver.machine())?;
+            self.invariants.refused(&ballot, self.driver.machine())?;
         }
         Ok(())
     }

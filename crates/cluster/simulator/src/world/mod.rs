@@ -327,7 +327,11 @@ impl<D: SimDecider> World<D> {
         if self.scenario.sequential {
             end_us += u64::from(self.jobs_planned()) * LEASES_AFTER_FAULTS * lease_us;
         }
-        while self.network.now_us() <= end_us && !self.only_heartbeats_remain() && self.step()? {
+        // The machine of a crashed coordinator may be ahead of the log, so the final checks wait for the restart.
+        while (self.network.now_us() <= end_us || !self.up)
+            && !self.only_heartbeats_remain()
+            && self.step()?
+        {
             self.counts.steps += 1;
             if self.up && self.counts.steps.is_multiple_of(SIZE_CHECK_STEPS) {
                 let machine = self.driver.machine();

@@ -2,12 +2,13 @@
 //! rejected.
 
 use proptest::prelude::*;
-use record::verdict::Verdict;
+use record::{state::standings::FIRST_QUARANTINE_MS, verdict::Verdict};
 use simulator::{
     Campaign, Options, Scenario, World,
     options::{
         FaultLevel, NODES_MAX, OptionsError, tolerated_with_coordinator, tolerated_without_coordinator,
     },
+    scenario::CoordinatorCrash,
 };
 
 fn faults() -> impl Strategy<Value = FaultLevel> {
@@ -46,6 +47,41 @@ proptest! {
         let counts = report.counts;
         prop_assert_eq!(counts.accepted + counts.undecided + counts.unfinished, 8);
     }
+}
+
+/// The last step of this world ends a quarantine, long after the world's time is up.
+#[test]
+fn a_coordinator_that_crashes_in_the_last_step_restarts_before_the_final_checks() {
+    let options = Options {
+        faulty: Some(6),
+        everybody: true,
+        coordinators: Some(3),
+        faults: FaultLevel::None,
+        ..Options::default()
+    };
+    let scenario = Scenario::draw(&options, 8_298_630_623_903_196_780, 8);
+    let run = |after_actions| {
+        let crash = CoordinatorCrash { after_actions, ..scenario.coordinator_crashes[0] };
+        World::new(Scenario { coordinator_crashes: vec![crash], ..scenario.clone() }).run().0
+    };
+    assert!(run(u64::MAX).ended_us > FIRST_QUARANTINE_MS * 1000);
+    let moments: Vec<u64> = (0..4096).collect();
+    let actions = moments.partition_point(|moment| run(*moment).counts.coordinator_crashes > 0);
+    assert!(actions < moments.len());
+    for moment in &moments[actions - 8..actions] {
+        assert_eq!(run(*moment).violation, None, "after {moment} actions");
+    }
+}
+
+/// The first crash of this world loses the whole log. The next leader leases the same replica to the same auditor, for
+/// another prover, and then gets the audit that the first leader had asked for.
+#[test]
+fn an_audit_for_a_lost_lease_is_refused_and_its_task_is_still_decided() {
+    let options =
+        Options { tolerate: Some(0), coordinators: Some(2), faults: FaultLevel::None, ..Options::default() };
+    let (report, _) = World::new(Scenario::draw(&options, 11_505_580_699_446_529_178, 8)).run();
+    assert_eq!(report.violation, None);
+    assert!(report.counts.rejected > 0 && report.counts.accepted == 8, "{report:?}");
 }
 
 #[test]

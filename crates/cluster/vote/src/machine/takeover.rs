@@ -18,7 +18,8 @@ use crate::{
     tally::Tally,
 };
 
-/// Each leader numbers replicas from a random start below this bound, so that no ballot for an earlier leader counts.
+/// A leader numbers replicas from a random start below this bound, so that no ballot for an earlier leader counts.
+/// With an empty ledger it starts at 0. Such a ballot may then count, but only if it answers the same lease.
 const FIRST_NUMBER_MAX: u64 = 1 << 31;
 
 /// Why a leader cannot continue a ledger.
