@@ -1,19 +1,22 @@
 //! Checks that every present dissenter that accepts corrections ends up with the accepted outcome. Tasks
-//! whose outcome was lost are exempt.
+//! whose outcome was lost are exempt. With too few honest workers, so are tasks whose outcome nobody has delivered.
 
 use record::verdict::Verdict;
 use vote::Machine;
 
 use super::{Violation, WorkerStates, WorldHistory};
-use crate::values;
+use crate::{scenario::Scenario, values};
 
 pub(super) fn check(
     history: &WorldHistory,
     machine: &Machine,
+    scenario: &Scenario,
     members: &impl WorkerStates,
 ) -> Result<(), Violation> {
     for (task, seen) in history.tasks() {
-        if machine.job(task.job).is_some_and(|job| job.is_lost(task.index)) {
+        let is_lost = machine.job(task.job).is_some_and(|job| job.is_lost(task.index));
+        let is_withheld = !seen.held && !scenario.has_enough_honest();
+        if is_lost || is_withheld {
             continue;
         }
         let Some(Verdict::Accepted(accepted)) = seen.verdict() else { continue };

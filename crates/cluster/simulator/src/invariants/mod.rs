@@ -349,7 +349,7 @@ impl Invariants {
     ) -> Result<(), Violation> {
         decided::check(&self.history, machine, scenario)?;
         self.standings.check(machine, scenario)?;
-        corrected::check(&self.history, machine, members)
+        corrected::check(&self.history, machine, scenario, members)
     }
 
     /// Returns whether the true outcome of the task that decides a search is accepted.

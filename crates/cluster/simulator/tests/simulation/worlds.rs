@@ -84,6 +84,20 @@ fn an_audit_for_a_lost_lease_is_refused_and_its_task_is_still_decided() {
     assert!(report.counts.rejected > 0 && report.counts.accepted == 8, "{report:?}");
 }
 
+/// Both winners of this world's first task withhold its outcome.
+#[test]
+fn a_dissenter_stays_uncorrected_if_too_few_are_honest_and_nobody_delivers_the_outcome() {
+    let options = Options {
+        faulty: Some(11),
+        tolerate: Some(0),
+        coordinators: Some(2),
+        faults: FaultLevel::Network,
+        ..Options::default()
+    };
+    let (report, _) = World::new(Scenario::draw(&options, 14_667_344_796_565_784_256, 8)).run();
+    assert_eq!(report.violation, None);
+}
+
 #[test]
 fn a_failure_is_reproduced_by_the_seed_of_its_world() {
     let options = Options::default();
