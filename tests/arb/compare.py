@@ -9,6 +9,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from decimal import Decimal
+from fractions import Fraction
 from itertools import islice
 from pathlib import Path
 
@@ -65,12 +66,13 @@ def answers(worker: str, cases: list[Case]) -> list[str]:
 
 
 def agrees(printed: str, ball: arb) -> bool:
-    """Returns whether the ball fits a fraction, digits that are truncated towards zero, or a rounded number."""
+    """Returns whether the ball fits an exact number, digits that are truncated towards zero, or a rounded number."""
     if "≈" in printed:
         rounded = arb(printed.replace("≈", ""))
         return abs(ball / rounded - 1) < arb(10) ** (1 - DIGITS - BOUNDARY_DIGITS)
     if "…" not in printed or printed == "0…":
-        return ball.overlaps(arb(fmpq(printed.removesuffix("…"))))
+        exact = Fraction(printed.removesuffix("…"))
+        return ball.overlaps(arb(fmpq(exact.numerator, exact.denominator)))
     is_negative, digits, exponent = Decimal(printed.replace("…", "")).as_tuple()
     scaled = (-ball if is_negative else ball) / arb(10) ** exponent
     remainder = scaled - int("".join(map(str, digits)))
