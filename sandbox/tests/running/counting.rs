@@ -2,7 +2,8 @@
 //! give the same report under every limit.
 
 use job::programs::{
-    Bounds, ProgramImage, Run, RunAbort, RunReport, RunSetup, SandboxRequest, SandboxResponse, Trap,
+    Bounds, ProgramImage, Run, RunAbort, RunReport, RunSetup, RunTraces, SandboxRequest, SandboxResponse,
+    Trap,
 };
 use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
 
@@ -247,14 +248,20 @@ fn position(code: &[u8], part: &[u8]) -> Option<usize> {
     code.windows(part.len()).rposition(|window| window == part)
 }
 
-/// Drops the count where the third rules only estimate it: after a trap or a lack of memory. It is not voted on.
+/// Drops what the third rules leave open, and nobody votes on. They only estimate the count after a trap or a lack of
+/// memory. And they charge a host call after its work, so a run may leave a trace just beyond its limit.
 fn comparable(program: &str, report: RunReport) -> RunReport {
     let is_estimated = match report.run {
         Run::Stopped(RunAbort::Trap(Trap::Unreachable | Trap::Exception)) => false,
         Run::Stopped(RunAbort::Trap(_) | RunAbort::Memory) => rules_for(program) == 3,
         _ => false,
     };
-    RunReport { instructions: if is_estimated { 0 } else { report.instructions }, ..report }
+    let may_overrun = report.run == Run::Stopped(RunAbort::Instructions) && rules_for(program) == 3;
+    RunReport {
+        instructions: if is_estimated { 0 } else { report.instructions },
+        traces: if may_overrun { RunTraces::default() } else { report.traces },
+        ..report
+    }
 }
 
 /// A sandbox as workers start it, and the reference.
