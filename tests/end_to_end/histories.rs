@@ -500,7 +500,7 @@ fn a_history_with_a_kill_at_each_step_of_a_key_change_is_linearizable() {
 }
 
 #[test]
-#[ignore = "long: a quarter of an hour"]
+#[ignore = "long: half an hour"]
 fn histories_under_many_mishaps_are_linearizable() {
     for seed in 1..=4 {
         let mut mishaps = Mishap::ALL.repeat(2);

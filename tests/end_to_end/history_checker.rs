@@ -86,6 +86,16 @@ fn histories_with_known_anomalies_are_rejected() {
     }
 }
 
+/// The gap between the versions has room for any choice among the 64 unanswered operations.
+#[test]
+fn many_unanswered_operations_do_not_stall_the_search() {
+    let mut history: Vec<_> =
+        (100..132).flat_map(|value| [write(value), DELETE]).map(|call| unanswered(2, call)).collect();
+    history.extend([answered(3, 4, DELETE, Deleted), written(5, 6, write(20), 100)]);
+    assert!(holds(&[&history[..], &[read(7, 8, 20, 100)]].concat()));
+    assert!(!holds(&[&history[..], &[read(7, 8, 10, 100)]].concat()));
+}
+
 /// Tries every order of the operations.
 fn has_order(register: VersionedRegister, left: &[ValueOperation]) -> bool {
     let Some(first_end) = left.iter().filter_map(|operation| Some(operation.answered?.0)).min() else {

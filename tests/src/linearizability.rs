@@ -2,14 +2,16 @@
 //! effect at one moment between its beginning and its answer, so that a single register gives all the answers.
 //!
 //! An operation without an answer may take effect at any later moment, or never. The search is that of Wing and Gong
-//! (1993), with Lowe's memory of visited states (2017). Two rules keep it short:
+//! (1993), with Lowe's memory of visited states (2017). Three rules keep it short:
 //!
-//! - Versions only grow, so no operation may raise the version beyond one that a waiting operation has seen.
+//! - Versions only grow, so no operation may raise the version beyond one that a remaining operation has seen.
 //! - An unanswered operation need never take effect, so a state is no better than a visited one that has more of
 //!   them left.
+//! - Unanswered operations are interchangeable if they differ only in values that no read has found. Only the oldest of
+//!   them is tried.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeSet, HashMap, HashSet},
     fmt,
     time::Duration,
 };
@@ -18,7 +20,7 @@ use std::{
 const CONTEXT_OPERATIONS: usize = 12;
 
 /// A request. A condition names the version that the key must have, where 0 means no value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ValueCall {
     Read,
     Write { value: u64, if_version: Option<u64> },
@@ -143,13 +145,43 @@ struct SearchPoint {
     waiting: Vec<usize>,
 }
 
+/// Returns a copy in which all writes that no read has found write one value, which no read has found either.
+fn with_unread_values_merged(history: &[ValueOperation]) -> Vec<ValueOperation> {
+    let found_value = |operation: &ValueOperation| match operation.answered?.1 {
+        ValueAnswer::Found { value, .. } => Some(value),
+        _ => None,
+    };
+    let found: HashSet<u64> = history.iter().filter_map(found_value).collect();
+    let mut first_unread = None;
+    let mut merged = history.to_vec();
+    for operation in &mut merged {
+        if let ValueCall::Write { value, .. } = &mut operation.call
+            && !found.contains(value)
+        {
+            *value = *first_unread.get_or_insert(*value);
+        }
+    }
+    merged
+}
+
+/// Returns for each number, up to the length, the lowest version that the operations from this number on have seen.
+fn lowest_later_versions(history: &[ValueOperation]) -> Vec<u64> {
+    let mut lowest = vec![u64::MAX; history.len() + 1];
+    for (number, operation) in history.iter().enumerate().rev() {
+        lowest[number] = lowest[number + 1].min(operation.seen_version().unwrap_or(u64::MAX));
+    }
+    lowest
+}
+
 /// Checks the history of a key that had no value at first.
 ///
 /// # Errors
 /// If no order of the operations explains their answers.
 pub fn check(history: &[ValueOperation]) -> Result<(), NotLinearizable> {
-    let mut history = history.to_vec();
-    history.sort_by_key(|operation| operation.began);
+    let mut recorded = history.to_vec();
+    recorded.sort_by_key(|operation| operation.began);
+    let history = with_unread_values_merged(&recorded);
+    let lowest_later = lowest_later_versions(&history);
     // Each point is paired with the unanswered operations that have begun and have not taken effect.
     let mut stack = vec![(SearchPoint::default(), BTreeSet::new())];
     let mut visited: HashMap<SearchPoint, Vec<BTreeSet<usize>>> = HashMap::new();
@@ -173,11 +205,14 @@ pub fn check(history: &[ValueOperation]) -> Result<(), NotLinearizable> {
             continue;
         }
         earlier.push(unanswered.clone());
-        let version_max = point.waiting.iter().filter_map(|waiting| history[*waiting].seen_version()).min();
+        let seen_versions = point.waiting.iter().filter_map(|waiting| history[*waiting].seen_version());
+        let version_max = seen_versions.fold(lowest_later[point.begun], u64::min);
+        let mut tried_calls = HashSet::new();
+        let distinct = unanswered.iter().filter(|number| tried_calls.insert(history[**number].call));
         // The stack yields the oldest answered operation first, and the unanswered ones last.
-        for number in unanswered.iter().chain(point.waiting.iter().rev()) {
+        for number in distinct.chain(point.waiting.iter().rev()) {
             let after = point.register.after(&history[*number]);
-            if let Some(register) = after.filter(|after| version_max.is_none_or(|max| after.version <= max)) {
+            if let Some(register) = after.filter(|after| after.version <= version_max) {
                 let waiting = point.waiting.iter().copied().filter(|other| other != number).collect();
                 let left = unanswered.iter().copied().filter(|other| other != number).collect();
                 stack.push((SearchPoint { register, begun: point.begun, waiting }, left));
@@ -189,7 +224,7 @@ pub fn check(history: &[ValueOperation]) -> Result<(), NotLinearizable> {
     let earlier =
         (begun.saturating_sub(CONTEXT_OPERATIONS)..begun).filter(|number| !waiting.contains(number));
     Err(NotLinearizable {
-        earlier: earlier.map(|number| history[number]).collect(),
-        unexplained: waiting.iter().map(|number| history[*number]).collect(),
+        earlier: earlier.map(|number| recorded[number]).collect(),
+        unexplained: waiting.iter().map(|number| recorded[*number]).collect(),
     })
 }
