@@ -6,6 +6,7 @@
 //! the move.
 
 use expression::{LogicFormula, PostfixStep};
+use job::digits::graph::GraphNode;
 
 /// Allows `fixed_bytes`, plus `bytes_per_byte` for each byte of input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,6 +24,8 @@ const LIST_DEPTH_MAX: usize = 3;
 const GROWTH: usize = 3;
 /// The worst case per input byte: an empty string takes one byte on the wire and a `String` in memory.
 const ELEMENT_BYTES: usize = size_of::<String>();
+/// The most nodes that the graph of a closed form may have.
+const GRAPH_NODES_MAX: usize = 16_384;
 /// For buffers, error messages and the like.
 const SLACK_BYTES: usize = 256 * 1024;
 
@@ -38,6 +41,10 @@ impl MemoryBound {
         fixed_bytes: SLACK_BYTES,
         bytes_per_byte: GROWTH * (size_of::<PostfixStep>() + size_of::<LogicFormula>()),
     };
+
+    /// For parsing a closed form, which has a graph for each of two formulas. A short sum can fill a graph.
+    pub(crate) const CLOSED_FORM: Self = Self::EXPRESSION
+        .and(Self { fixed_bytes: 2 * GROWTH * GRAPH_NODES_MAX * size_of::<GraphNode>(), bytes_per_byte: 0 });
 
     /// For parsing TOML. In the worst case, the parser collects one error per byte.
     pub(crate) const TOML: Self = Self { fixed_bytes: SLACK_BYTES, bytes_per_byte: 1024 };

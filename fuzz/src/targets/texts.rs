@@ -47,7 +47,7 @@ pub(super) const CLOSED_FORMS: FuzzTarget = FuzzTarget {
     name: "closed_forms",
     read: |bytes| closed_form(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&seeds::texts::CLOSED_FORMS),
-    memory: MemoryBound::EXPRESSION.and(MemoryBound::EXPRESSION).and(MemoryBound::TEXT),
+    memory: MemoryBound::CLOSED_FORM.and(MemoryBound::CLOSED_FORM).and(MemoryBound::TEXT),
 };
 pub(super) const TOKENS: FuzzTarget = FuzzTarget {
     name: "tokens",

@@ -30,6 +30,17 @@ fn verifying_an_undecided_task_costs_a_small_multiple_of_its_text() {
 }
 
 #[test]
+fn closed_forms_with_large_graphs_stay_within_their_memory_bound() {
+    let target = fuzz::target("closed_forms").expect("it is there");
+    let long_sum = format!("-pi^2/6{}", " + 22/6".repeat(9000));
+    for text in [&long_sum, "sum(j in 1..=20: sum(k in 1..=200: sqrt(1000*j + k)))"] {
+        let read = || assert_eq!((target.read)(text.as_bytes()), FuzzResult::Valid);
+        let bytes = allocation_counter::measure(read).bytes_max;
+        assert!(bytes <= target.memory.bytes_max(text.len()) as u64, "{bytes} bytes for {}", text.len());
+    }
+}
+
+#[test]
 fn the_same_number_gives_the_same_inputs_and_another_gives_others() {
     let seeds = || vec![b"one seed".to_vec(), b"and another".to_vec()];
     let inputs = |number| {
