@@ -86,6 +86,20 @@ fn histories_with_known_anomalies_are_rejected() {
     }
 }
 
+#[test]
+fn the_message_shows_a_stale_read_long_after_the_write_that_it_missed() {
+    let stale = read(8, 9, 10, 1);
+    let history = [
+        written(0, 1, write(10), 1),
+        written(2, 3, write(20), 2),
+        read(4, 5, 20, 2),
+        read(6, 7, 20, 2),
+        stale,
+    ];
+    let message = check(&history).expect_err("the last read is stale").to_string();
+    assert!(message.contains(&format!("{stale:?}")), "{message}");
+}
+
 /// The gap between the versions has room for any choice among the 64 unanswered operations.
 #[test]
 fn many_unanswered_operations_do_not_stall_the_search() {

@@ -123,11 +123,17 @@ impl VersionedRegister {
 pub struct NotLinearizable {
     earlier: Vec<ValueOperation>,
     unexplained: Vec<ValueOperation>,
+    /// The later operation that has seen the lowest version. A stale read stops the search at the write that it missed.
+    lowest_later: Option<ValueOperation>,
 }
 
 impl fmt::Display for NotLinearizable {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (title, operations) in [("after", &self.earlier), ("no order explains", &self.unexplained)] {
+        for (title, operations) in [
+            ("after", self.earlier.as_slice()),
+            ("no order explains", self.unexplained.as_slice()),
+            ("before", self.lowest_later.as_slice()),
+        ] {
             writeln!(formatter, "{title}")?;
             operations.iter().try_for_each(|operation| writeln!(formatter, "  {operation:?}"))?;
         }
@@ -226,5 +232,9 @@ pub fn check(history: &[ValueOperation]) -> Result<(), NotLinearizable> {
     Err(NotLinearizable {
         earlier: earlier.map(|number| recorded[number]).collect(),
         unexplained: waiting.iter().map(|number| recorded[*number]).collect(),
+        lowest_later: recorded[begun..]
+            .iter()
+            .copied()
+            .find(|later| later.seen_version() == Some(lowest_later[begun])),
     })
 }
