@@ -57,6 +57,9 @@ impl MemoryBound {
     /// conversion from UTF-16, and the digits taken from it each grow in a list.
     pub(crate) const DIGIT_WINDOW: Self = Self { fixed_bytes: 3 * GROWTH * (2 << 20), bytes_per_byte: 0 };
 
+    /// For the list of the numbers in a file of digits. The reader refuses more than 20,000, and each takes about 512 bytes.
+    pub(crate) const FOUND_NUMBERS: Self = Self { fixed_bytes: GROWTH * 20_000 * 512, bytes_per_byte: 0 };
+
     /// For unpacking an archive, and packing its files as a piece. Deflate makes up to 1032 bytes of one.
     pub(crate) const DEFLATE: Self = Self { fixed_bytes: 8 << 20, bytes_per_byte: 3 * 1032 / 2 };
 

@@ -9,7 +9,7 @@ pub(super) const DIGIT_FILES: FuzzTarget = FuzzTarget {
     name: "digit_files",
     read,
     seeds: seeds::digit_files::all,
-    memory: MemoryBound::DIGIT_WINDOW.and(MemoryBound::TEXT),
+    memory: MemoryBound::DIGIT_WINDOW.and(MemoryBound::FOUND_NUMBERS).and(MemoryBound::TEXT),
 };
 
 /// Whatever is read must give a valid manifest, which has only digits and keeps every limit.

@@ -29,15 +29,23 @@ fn verifying_an_undecided_task_costs_a_small_multiple_of_its_text() {
     assert!(each < 8 * text_bytes, "{each} bytes for a text of {text_bytes}");
 }
 
+fn assert_read_within_memory_bound(target: &str, text: &str) {
+    let target = fuzz::target(target).expect("it is there");
+    let read = || assert_eq!((target.read)(text.as_bytes()), FuzzResult::Valid);
+    let bytes = allocation_counter::measure(read).bytes_max;
+    assert!(bytes <= target.memory.bytes_max(text.len()) as u64, "{bytes} bytes for {}", text.len());
+}
+
 #[test]
 fn closed_forms_with_large_graphs_stay_within_their_memory_bound() {
-    let target = fuzz::target("closed_forms").expect("it is there");
-    let long_sum = format!("-pi^2/6{}", " + 22/6".repeat(9000));
-    for text in [&long_sum, "sum(j in 1..=20: sum(k in 1..=200: sqrt(1000*j + k)))"] {
-        let read = || assert_eq!((target.read)(text.as_bytes()), FuzzResult::Valid);
-        let bytes = allocation_counter::measure(read).bytes_max;
-        assert!(bytes <= target.memory.bytes_max(text.len()) as u64, "{bytes} bytes for {}", text.len());
-    }
+    assert_read_within_memory_bound("closed_forms", &format!("-pi^2/6{}", " + 22/6".repeat(9000)));
+    assert_read_within_memory_bound("closed_forms", "sum(j in 1..=20: sum(k in 1..=200: sqrt(1000*j + k)))");
+}
+
+#[test]
+fn a_file_with_many_numbers_stays_within_its_memory_bound() {
+    let text = format!("Pi\n{}3.14159265358979323846", "1 x\n".repeat(19_000));
+    assert_read_within_memory_bound("digit_files", &text);
 }
 
 #[test]
