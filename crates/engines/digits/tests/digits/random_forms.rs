@@ -129,3 +129,31 @@ fn both_formulas_of_random_expressions_give_the_digits_of_mpfr() {
         .unwrap();
     assert!(compared.get() >= test_scale::cases(280), "{compared:?}");
 }
+
+/// A function of a tiny argument has the same error at many precisions, and its logarithm shows that error.
+#[test]
+fn logarithms_of_functions_of_tiny_arguments_have_the_digits_of_mpfr() {
+    let functions: [Rule; 5] = [
+        ("ln(asin(X))", |x, _| x.asin().ln()),
+        ("ln(atan(X))", |x, _| x.atan().ln()),
+        ("ln(sin(X))", |x, _| x.sin().ln()),
+        ("ln(ln(1 + X))", |x, _| x.ln_1p().ln()),
+        ("ln(exp(X) - 1)", |x, _| x.exp_m1().ln()),
+    ];
+    let tiny: Float = Float::with_val(8_000, 10).pow(-150) * 7_u32;
+    for (text, function) in functions {
+        let text = text.replace('X', "7 * 10^-150");
+        let constant = ClosedForm::parse(&text).unwrap();
+        let value = function(tiny.clone(), &tiny);
+        for decimals in 240..270 {
+            for formula in constant.formulas() {
+                let computed = digits(&constant, *formula, decimals.into(), &Control::default());
+                assert_eq!(
+                    computed,
+                    Ok(truncated(&value, decimals)),
+                    "{text} by {formula}, {decimals} decimals"
+                );
+            }
+        }
+    }
+}

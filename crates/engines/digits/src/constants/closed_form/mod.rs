@@ -30,8 +30,8 @@ use super::{
 
 /// Long iterations lose a few more bits than those of the trial.
 const SPARE_BITS: u64 = 64;
-/// The graph is evaluated at most this often, each time with the bits that were missing.
-const ATTEMPTS_MAX: u32 = 3;
+/// The graph is evaluated at most this often, each time with more bits.
+const ATTEMPTS_MAX: u32 = 4;
 
 /// Makes the trial of each formula, and compares their values.
 ///
@@ -153,11 +153,13 @@ fn magnitude(trial: &Trial<'_>, decimals: u64, reals: &Reals<'_, '_>) -> Result<
     if trial.value.magnitude().log2() < -signed(digits_to_bits(decimals, LOG2_10)) {
         return Ok(reals.integer(0)?);
     }
-    for _ in 0..ATTEMPTS_MAX {
+    for attempt in 0..ATTEMPTS_MAX {
         trial.check_slow_bits(decimals, balls.bits)?;
         let value = trial.evaluation.value(balls, |_| ())?;
         match u64::try_from(value.radius.log2() + signed(reals.bits)) {
-            Ok(missing) => balls.bits += missing.min(balls.bits) + SPARE_BITS,
+            Ok(missing) if attempt == 0 => balls.bits += missing.min(balls.bits) + SPARE_BITS,
+            // A few more bits may gain nothing: `atan(x)` is `x ± x^3` at every precision at which `x^3` is negligible.
+            Ok(_) => balls.bits *= 2,
             Err(_) => {
                 return trial
                     .whole(balls.abs(&value).and_then(|magnitude| balls.to_fixed(&magnitude, reals.bits)));
