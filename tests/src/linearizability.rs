@@ -124,7 +124,7 @@ pub struct NotLinearizable {
     earlier: Vec<ValueOperation>,
     unexplained: Vec<ValueOperation>,
     /// The later operation that has seen the lowest version. A stale read stops the search at the write that it missed.
-    lowest_later: Option<ValueOperation>,
+    lowest_later: Option<Box<ValueOperation>>,
 }
 
 impl fmt::Display for NotLinearizable {
@@ -132,7 +132,7 @@ impl fmt::Display for NotLinearizable {
         for (title, operations) in [
             ("after", self.earlier.as_slice()),
             ("no order explains", self.unexplained.as_slice()),
-            ("before", self.lowest_later.as_slice()),
+            ("before", self.lowest_later.as_deref().map(std::slice::from_ref).unwrap_or_default()),
         ] {
             writeln!(formatter, "{title}")?;
             operations.iter().try_for_each(|operation| writeln!(formatter, "  {operation:?}"))?;
@@ -235,6 +235,7 @@ pub fn check(history: &[ValueOperation]) -> Result<(), NotLinearizable> {
         lowest_later: recorded[begun..]
             .iter()
             .copied()
-            .find(|later| later.seen_version() == Some(lowest_later[begun])),
+            .find(|later| later.seen_version() == Some(lowest_later[begun]))
+            .map(Box::new),
     })
 }
