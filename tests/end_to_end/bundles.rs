@@ -110,6 +110,7 @@ async fn join_and_read_nothing(
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
             drops_caches: false,
+            continuity: wire::message::WorkerContinuity::default(),
             topology: CoreTopology::default(),
         }),
     );

@@ -108,6 +108,7 @@ fn worker() -> Introduction {
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        continuity: wire::message::WorkerContinuity::default(),
         topology: CoreTopology::default(),
     })
 }

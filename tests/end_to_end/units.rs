@@ -55,6 +55,7 @@ impl ScriptedWorker {
             units: [Unit::Gpu(1), Unit::Gpu(0), Unit::Core(0), Unit::Core(1)].map(identity).to_vec(),
             wrong_cards: wrong_cards.to_vec(),
             drops_caches: true,
+            continuity: wire::message::WorkerContinuity::default(),
             topology: CoreTopology::default(),
         });
         let credential = Some(Credential::from(&token));

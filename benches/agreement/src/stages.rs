@@ -263,6 +263,7 @@ impl StageHarness {
                         cpu_suffices,
                         task: None,
                         compare_at: None,
+                        ticket: None,
                     };
                     if let Some(slot) = self.by_id.get(&worker) {
                         self.workers[*slot].leases.push(lease);

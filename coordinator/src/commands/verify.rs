@@ -167,6 +167,7 @@ async fn submit_claim(
         priority: job::Priority::Normal,
         work: claim.clone().into(),
         policy: Policy::default(),
+        names_replicas: false,
     };
     let read = |_: Attachment<'_>, pieces: &mut LocalPieces| {
         let manifest = claim_file::describe(&claim, &claim_file::probe, |wanted| {

@@ -15,7 +15,7 @@ use record::{ledger::Entry, state::Members};
 use wire::{
     identity::{NodeId, SecretKey},
     limits::{
-        CAPABILITIES_MAX, CARDS_MAX, CORES_MAX, NAME_BYTES_MAX, PROTOCOL_VERSION, RESUMES_MAX,
+        CAPABILITIES_MAX, CARDS_MAX, CORES_MAX, NAME_BYTES_MAX, PROTOCOL_VERSION, RESUMES_MAX, TICKETS_MAX,
         TOKEN_ADDRESS_BYTES_MAX,
     },
     message::{Hello, Introduction},
@@ -124,7 +124,7 @@ impl Admission {
                 if worker.capabilities.names().len() > CAPABILITIES_MAX {
                     return Err(AdmissionError::Introduction("the worker lists too many capabilities"));
                 }
-                if worker.resumes.len() > RESUMES_MAX {
+                if worker.resumes.len() > RESUMES_MAX || worker.continuity.tickets.len() > TICKETS_MAX {
                     return Err(AdmissionError::Introduction("the worker resumes too many replicas"));
                 }
                 check_units(&worker.units).map_err(AdmissionError::Introduction)?;
@@ -284,6 +284,7 @@ mod tests {
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
             drops_caches: false,
+            continuity: wire::message::WorkerContinuity::default(),
             topology: wire::topology::CoreTopology::default(),
         }
     }

@@ -103,6 +103,7 @@ pub(super) fn worker(state: &State, id: NodeId, live: LiveUnits<'_>) -> Option<W
         leases: 0,
         load: None,
         rates: Vec::new(),
+        failing: None,
         faulty_units: faulty_units(state, id, live),
         ballots: standing.ballots,
         dissents: standing.dissents,

@@ -68,6 +68,7 @@ async fn a_leader_neither_writes_an_invalid_entry_nor_answers_after_it() {
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        continuity: wire::message::WorkerContinuity::default(),
         topology: CoreTopology::default(),
     };
     let admitted = AdmittedWorker {

@@ -506,6 +506,7 @@ impl SlowWorker {
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
             drops_caches: false,
+            continuity: wire::message::WorkerContinuity::default(),
             topology: CoreTopology::default(),
         });
         let credential = Some(Credential::from(&token));

@@ -54,6 +54,7 @@ pub fn hellos() -> Vec<Hello> {
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        continuity: wire::message::WorkerContinuity::default(),
         topology: CoreTopology::default(),
     };
     let credential = Some(Credential::from(&token(Role::Worker)));
@@ -132,6 +133,7 @@ pub fn coordinator_messages() -> Vec<CoordinatorMessage> {
         question: false,
         cpu_suffices: false,
         compare_at: None,
+        ticket: None,
         replica,
         engine: Engine::Gpu,
         formula: Formula::Chudnovsky,
@@ -156,6 +158,7 @@ pub fn coordinator_messages() -> Vec<CoordinatorMessage> {
         CoordinatorMessage::Correct { replica, accepted: Digest([5; 32]) },
         CoordinatorMessage::Screening { replica, order: ScreeningOrder::Finish },
         CoordinatorMessage::Quarantines { mark: 3 },
+        CoordinatorMessage::Pace { heartbeat_ms: 8000 },
         CoordinatorMessage::Avoid { units: vec![Unit::Core(1), Unit::Gpu(0)] },
     ]);
     messages
@@ -314,6 +317,11 @@ pub fn responses() -> Vec<Response> {
         load: Some(live_work::load()),
         rates: live_work::rates(),
         faulty_units: screenings::unit_statuses(),
+        failing: Some(wire::status::WorkerFailures {
+            tasks: 3,
+            reason: "a full disk".to_owned(),
+            rest_ms: Some(9),
+        }),
         draining: false,
         worker: NodeId([3; 32]),
         name: "w1".to_owned(),

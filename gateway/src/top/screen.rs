@@ -533,6 +533,7 @@ mod tests {
             load: None,
             rates: Vec::new(),
             faulty_units,
+            failing: None,
         }
     }
 

@@ -400,6 +400,7 @@ async fn join(
             capabilities: worker_capabilities(config.sandboxes.is_some().then_some(&SANDBOX).as_slice()),
             wrong_cards: config.gpus.wrong_cards(),
             drops_caches: true,
+            continuity: wire::message::WorkerContinuity::default(),
             topology: cores::topology().clone(),
         }),
     );

@@ -117,6 +117,7 @@ mod tests {
             question: false,
             cpu_suffices: false,
             compare_at: None,
+            ticket: None,
             replica,
             engine,
             formula: Formula::Direct,

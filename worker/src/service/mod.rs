@@ -400,6 +400,7 @@ impl Service {
             }
             CoordinatorMessage::Avoid { units } => self.avoid(&units.into_iter().collect()),
             CoordinatorMessage::Quarantines { mark } => self.note_quarantines(mark),
+            CoordinatorMessage::Pace { .. } => {}
         }
     }
 

@@ -409,6 +409,7 @@ impl Core {
                     question,
                     task: None,
                     compare_at: None,
+                    ticket: None,
                 };
                 self.trace_lease(worker, &lease);
                 self.lease(worker, lease);

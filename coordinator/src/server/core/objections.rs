@@ -52,6 +52,7 @@ impl Core {
             question: false,
             cpu_suffices: false,
             compare_at: Some(place),
+            ticket: None,
         };
         self.lease(worker, lease);
     }

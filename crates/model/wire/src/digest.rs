@@ -66,6 +66,8 @@ pub enum Domain {
     WriteBatch,
     /// The state that stands for the expired entries of a ledger, which a coordinator signs.
     LedgerBase,
+    /// The key that seals the tickets of leases.
+    Ticket,
 }
 
 /// The BLAKE3 key of each context. They are cached because deriving the key is half the work of hashing a
@@ -75,7 +77,7 @@ static CONTEXT_KEYS: LazyLock<[ContextKey; Domain::ALL.len()]> =
 
 impl Domain {
     /// All domains, in declaration order.
-    const ALL: [Self; 25] = [
+    const ALL: [Self; 26] = [
         Self::Task,
         Self::Outcome,
         Self::Ballot,
@@ -101,6 +103,7 @@ impl Domain {
         Self::Write,
         Self::WriteBatch,
         Self::LedgerBase,
+        Self::Ticket,
     ];
 
     /// The BLAKE3 key of this domain, for a caller that hashes the subtrees of a long input on several threads.
@@ -136,6 +139,7 @@ impl Domain {
             Self::Write => "quorate 2026 write",
             Self::WriteBatch => "quorate 2026 write batch",
             Self::LedgerBase => "quorate 2027 ledger base",
+            Self::Ticket => "quorate 2026 ticket",
         }
     }
 }

@@ -44,6 +44,7 @@ pub mod shards;
 pub mod status;
 mod terse;
 pub mod thousands;
+pub mod ticket;
 pub mod timeline;
 pub mod token;
 pub mod topology;

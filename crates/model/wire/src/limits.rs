@@ -408,6 +408,10 @@ pub const JOBS_OPEN_MAX: usize = JOBS_OPEN.total();
 pub const SHARE_MAX: u32 = 1000;
 /// The maximum number of replicas that a worker may resume when it reconnects.
 pub const RESUMES_MAX: usize = 512;
+/// The maximum number of tickets that a worker may present when it connects.
+pub const TICKETS_MAX: usize = 128;
+/// The maximum size of a sealed ticket.
+pub const TICKET_BYTES_MAX: usize = 160;
 /// The maximum number of capabilities that a worker may list.
 pub const CAPABILITIES_MAX: usize = 64;
 /// The maximum number of heavy tasks that a worker computes at once.

@@ -38,6 +38,7 @@ use crate::{
     shards::{PrefixRequest, ShardStatus},
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     terse::{self, NumberedFields, Terse, TerseForm},
+    ticket::SealedTicket,
     timeline::TimelineQuery,
     token::Credential,
     topology::CoreTopology,
@@ -121,6 +122,20 @@ pub struct WorkerIntroduction {
     pub drops_caches: bool,
     /// Which of the cores among `units` are threads of one physical core.
     pub topology: CoreTopology,
+    pub continuity: WorkerContinuity,
+}
+
+/// What a worker says so that its work can go on across connections. Workers up to version 0.5 say nothing.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct WorkerContinuity {
+    /// A random number that changes at each start of the worker.
+    pub process: Option<u64>,
+    /// The tickets of the replicas that the worker is computing, has uncounted ballots for, or was computing when it
+    /// stopped. At most [`crate::limits::TICKETS_MAX`].
+    pub tickets: Vec<SealedTicket>,
+    /// Whether the worker understands [`CoordinatorMessage::Pace`].
+    pub follows_pace: bool,
 }
 
 /// One of a worker's engines.
@@ -234,6 +249,8 @@ pub enum CoordinatorMessage {
     /// worker drops its caches at a new mark. Sent only to a worker that has announced this: before its first lease,
     /// and at each quarantine.
     Quarantines { mark: u64 },
+    /// Replaces the interval of heartbeats that the [`Welcome`] has named. Sent only to a worker that has announced this.
+    Pace { heartbeat_ms: u64 },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -276,6 +293,10 @@ pub struct Lease {
     /// encoded place, and `formula` is then [`Formula::Audit`]. Sent only for tasks of version 9 of answers or later.
     #[serde(default, with = "serde_bytes", skip_serializing_if = "Option::is_none")]
     pub compare_at: Option<Vec<u8>>,
+    /// Set for the computation of a heavy task. The worker presents it whenever it connects, until the replica is
+    /// cancelled, counted or failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ticket: Option<SealedTicket>,
 }
 
 impl TerseForm for Lease {
@@ -292,8 +313,9 @@ impl TerseForm for Lease {
             question,
             cpu_suffices,
             compare_at,
+            ticket,
         } = self;
-        let optional = [audit.is_some(), *question, *cpu_suffices, compare_at.is_some()];
+        let optional = [audit.is_some(), *question, *cpu_suffices, compare_at.is_some(), ticket.is_some()];
         let mut fields = NumberedFields::begin(serializer, 7, &optional)?;
         fields.required(&Terse(replica))?;
         fields.required(engine)?;
@@ -306,6 +328,7 @@ impl TerseForm for Lease {
         fields.optional(question.then_some(true))?;
         fields.optional(cpu_suffices.then_some(true))?;
         fields.optional(compare_at.as_deref().map(Bytes::new))?;
+        fields.optional(ticket.as_ref())?;
         fields.end()
     }
 }

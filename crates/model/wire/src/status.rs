@@ -253,6 +253,20 @@ pub struct WorkerStatus {
     /// How fast it computes, in each unit of its tasks.
     #[serde(default)]
     pub rates: Vec<WorkRate>,
+    /// Set while the worker fails tasks that others complete. Only the leader knows it.
+    #[serde(default)]
+    pub failing: Option<WorkerFailures>,
+}
+
+/// The tasks that a worker has failed since it last completed one, and that other workers have completed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct WorkerFailures {
+    pub tasks: u64,
+    /// The reason that the worker gave for the last of them.
+    pub reason: String,
+    /// The time for which the worker gets no further tasks. `None` if it is not resting.
+    pub rest_ms: Option<u64>,
 }
 
 impl WorkerStatus {

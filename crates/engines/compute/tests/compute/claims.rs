@@ -88,7 +88,14 @@ impl PackedFile {
     fn plan(&self, work: Work) -> Plan {
         let name = "claim".to_owned();
         let description = String::new();
-        let spec = JobSpec { name, description, priority: Priority::Normal, work, policy: Policy::default() };
+        let spec = JobSpec {
+            name,
+            description,
+            priority: Priority::Normal,
+            work,
+            policy: Policy::default(),
+            names_replicas: false,
+        };
         assert_eq!(JobSpec::parse(&spec.to_toml()).as_ref(), Ok(&spec));
         Plan::new(&spec, Some(self.manifest.to_string().into())).expect("a plan")
     }

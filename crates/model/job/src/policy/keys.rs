@@ -22,6 +22,8 @@ pub struct PolicyKey {
     pub(crate) format: fn(&Policy) -> String,
 }
 
+pub(crate) const REPLICAS_KEY: &str = "replicas";
+
 pub const KEYS: [PolicyKey; 9] = [
     PolicyKey {
         name: "tolerate",
@@ -49,10 +51,10 @@ pub const KEYS: [PolicyKey; 9] = [
         format: |policy| policy.quorum.to_string(),
     },
     PolicyKey {
-        name: "replicas",
+        name: REPLICAS_KEY,
         default: "2 · `tolerate` + 1",
         bounds: "1 to `max_replicas`",
-        description: "how many workers compute each task at first",
+        description: "how many workers compute each task at first; unless it is set, a long task begins with `quorum`",
         example: "`replicas = 3`",
         read: |key, table, draft, faults| {
             store_field(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.replicas)

@@ -17,8 +17,8 @@ use wire::{
 };
 
 pub use fault::PolicyFault;
-pub(crate) use keys::TABLE;
 pub use keys::{KEYS, PolicyKey};
+pub(crate) use keys::{REPLICAS_KEY, TABLE};
 pub use methods::{AuditMethod, TaskMethods};
 pub(crate) use read::read;
 
@@ -115,6 +115,10 @@ impl Electorate {
 pub const LEASE_MS_DEFAULT: u64 = 60_000;
 /// The default for `max_replicas`, unless the other settings need more.
 pub const MAX_REPLICAS_DEFAULT: u32 = 9;
+
+pub(crate) fn default_replicas(tolerate: u32, quorum: u32) -> u32 {
+    tolerate.saturating_mul(2).saturating_add(1).max(quorum)
+}
 
 impl Policy {
     /// Returns the policy that tolerates `tolerate` faulty workers, with defaults for all other keys.
@@ -257,7 +261,7 @@ impl PolicyDraft {
         };
         let majority = self.replicas.map_or(1, |replicas| replicas / 2 + 1);
         let quorum = self.quorum.unwrap_or(tolerate.saturating_add(1).max(majority));
-        let replicas = self.replicas.unwrap_or(tolerate.saturating_mul(2).saturating_add(1).max(quorum));
+        let replicas = self.replicas.unwrap_or(default_replicas(tolerate, quorum));
         let needed = replicas.max(quorum.saturating_add(tolerate));
         let max_replicas = self.max_replicas.unwrap_or(needed.max(MAX_REPLICAS_DEFAULT));
         let policy = Policy {

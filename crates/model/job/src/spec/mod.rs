@@ -30,6 +30,8 @@ pub struct JobSpec {
     pub priority: Priority,
     pub work: Work,
     pub policy: Policy,
+    /// Whether the file sets `replicas`. Even a long task then begins with all of them.
+    pub names_replicas: bool,
 }
 
 impl JobSpec {

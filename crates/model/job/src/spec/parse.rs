@@ -115,7 +115,15 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut JobFault
         let position = section.as_ref().map_or(top.offset_of(assumed.name()), Section::offset);
         faults.push(position, fault);
     }
-    Some(JobSpec { name: name?, description: description?, priority: priority?, work: work?, policy })
+    let names_replicas = section.as_ref().is_some_and(|section| section.has(policy::REPLICAS_KEY));
+    Some(JobSpec {
+        name: name?,
+        description: description?,
+        priority: priority?,
+        work: work?,
+        policy,
+        names_replicas,
+    })
 }
 
 /// Reports a missing table for the job's kind, and any table of another kind.

@@ -3,12 +3,12 @@
 use super::{JobSpec, Priority};
 use crate::{
     file::{TableWriter, string},
-    policy::KEYS,
+    policy::{KEYS, REPLICAS_KEY, default_replicas},
 };
 
 impl JobSpec {
-    /// Formats the job as a job file with all defaults written out. [`JobSpec::parse`] reads the result back
-    /// as the same job.
+    /// Formats the job as a job file with all defaults written out, except that of `replicas`, which means more if it is
+    /// set. [`JobSpec::parse`] reads the result back as the same job.
     #[must_use]
     pub fn to_toml(&self) -> String {
         let mut table = TableWriter::default();
@@ -24,7 +24,9 @@ impl JobSpec {
         table.heading(&format!("[{}]", work.name()));
         work.write(&mut table);
         table.heading("[policy]");
-        for key in &KEYS {
+        let is_implied = !self.names_replicas
+            && self.policy.replicas == default_replicas(self.policy.tolerate, self.policy.quorum);
+        for key in KEYS.iter().filter(|key| key.name != REPLICAS_KEY || !is_implied) {
             table.plain(key.name, (key.format)(&self.policy));
         }
         table.into_text()

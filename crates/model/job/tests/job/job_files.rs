@@ -45,6 +45,7 @@ fn a_job_of_digits_is_read_with_every_default() {
         description: String::new(),
         work: Work::Digits(Digits { constant: Constant::Pi, decimals: 10 }),
         policy: Policy::tolerating(1),
+        names_replicas: false,
     };
     assert_eq!(parsed(DIGITS), expected);
 }
@@ -59,6 +60,7 @@ fn every_key_of_a_job_of_expressions_is_read() {
     let expected = JobSpec {
         priority: job::Priority::Normal,
         name: "all-keys-9".to_owned(),
+        names_replicas: true,
         description: "what it is".to_owned(),
         work: Work::Expressions(Expressions {
             work: None,

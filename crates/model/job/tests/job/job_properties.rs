@@ -190,8 +190,10 @@ proptest! {
         work in work(),
         draft in draft(),
     ) {
+        let names_replicas = draft.replicas.is_some();
         if let Ok(policy) = draft.resolve(methods(&work)) {
-            let spec = JobSpec { priority: job::Priority::Normal, name, description, work, policy };
+            let priority = job::Priority::Normal;
+            let spec = JobSpec { name, description, priority, work, policy, names_replicas };
             prop_assert_eq!(JobSpec::parse(&spec.to_toml()), Ok(spec));
         }
     }

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{EngineIntroduction, WorkerIntroduction};
+use super::{EngineIntroduction, WorkerContinuity, WorkerIntroduction};
 use crate::{
     ballot::ReplicaId,
     capability::Capabilities,
@@ -38,6 +38,8 @@ pub(super) struct SentIntroduction {
     drops_caches: bool,
     #[serde(default)]
     topology: CoreTopology,
+    #[serde(default)]
+    continuity: WorkerContinuity,
 }
 
 const fn first_answers() -> u32 {
@@ -60,6 +62,7 @@ impl From<WorkerIntroduction> for SentIntroduction {
             wrong_cards: worker.wrong_cards,
             drops_caches: worker.drops_caches,
             topology: worker.topology,
+            continuity: worker.continuity,
         }
     }
 }
@@ -79,6 +82,7 @@ impl From<SentIntroduction> for WorkerIntroduction {
             wrong_cards: sent.wrong_cards,
             drops_caches: sent.drops_caches,
             topology: sent.topology,
+            continuity: sent.continuity,
         }
     }
 }

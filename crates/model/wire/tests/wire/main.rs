@@ -4,3 +4,4 @@ mod ballots;
 mod key_change;
 mod merkle;
 mod messages;
+mod tickets;

@@ -35,6 +35,7 @@ fn hello(protocol_version: u32) -> Hello {
         capabilities: [("answers", 1)].into_iter().collect(),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        continuity: wire::message::WorkerContinuity::default(),
         topology: CoreTopology::default(),
     };
     Hello { protocol_version, reads_codes: false, ..Hello::new(None, Introduction::Worker(introduction)) }
@@ -162,7 +163,7 @@ fn a_lease_without_field_names_is_read_by_this_version_and_by_the_first() {
     enum FirstMessage {
         Lease(Vec<FirstLease>),
     }
-    for choices in 0..64 {
+    for choices in 0..128 {
         let has = |bit: u8| choices >> bit & 1 == 1;
         let order = AuditOrder { outcome: Digest([5; 32]), prover: NodeId([6; 32]), formula: Formula::Audit };
         let lease = Lease {
@@ -177,6 +178,7 @@ fn a_lease_without_field_names_is_read_by_this_version_and_by_the_first() {
             question: has(3),
             cpu_suffices: has(4),
             compare_at: has(5).then(|| vec![10]),
+            ticket: has(6).then(|| wire::ticket::SealedTicket(vec![11])),
         };
         let message = CoordinatorMessage::Lease(vec![lease.clone()]);
         let bytes = codec::encode_message(&message);

@@ -66,6 +66,7 @@ impl DigitsRequest {
             priority: Priority::Normal,
             work: self.work()?,
             policy: Policy::default(),
+            names_replicas: false,
         };
         let plan = Plan::new(&spec, None).map_err(invalid)?;
         if plan.task(0).is_some_and(|task| task.formulas().len() > 1) {
