@@ -135,6 +135,7 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
             resumes: Vec::new(),
             units: Vec::new(),
             topology: CoreTopology::default(),
+            continuity: vote::Continuity::default(),
         });
     }
     let joined_bytes = resident_bytes()?;

@@ -1244,6 +1244,9 @@ pub struct Simulate {
     /// flag, wrong verdicts are as frequent as in a plain majority vote
     #[arg(long, requires = "collude")]
     pub quarantine: bool,
+    /// With --collude and --replicas, make the tasks long, and let the colluders use that time in this way
+    #[arg(long, value_enum, requires_all = ["collude", "replicas", "referendums"], conflicts_with_all = ["nodes", "tolerate", "quarantine", "coordinators", "show"])]
+    pub tactic: Option<SimulatedTactic>,
     /// Compare the cost and the error rate of several policies, when 1, 10 and 35 percent of the workers
     /// collude. This uses a model without a network
     #[arg(long, conflicts_with_all = ["faulty", "tolerate", "collude", "replicas", "everybody", "faults", "referendums", "rounds"])]
@@ -1273,6 +1276,9 @@ pub struct Simulate {
     /// Run a campaign of N worlds in which peers choose their coordinators, and print a table
     #[arg(long, value_name = "N", conflicts_with_all = ["referendums", "nodes", "faulty", "tolerate", "collude", "replicas", "everybody", "quarantine", "policies", "tasks", "plot", "coordinators", "faults", "rounds"])]
     pub peer_worlds: Option<NonZeroU64>,
+    /// Run a campaign of N fleets, in which unequal machines come and go during long tasks, and print a table
+    #[arg(long, value_name = "N", conflicts_with_all = ["referendums", "peer_worlds", "nodes", "faulty", "tolerate", "collude", "replicas", "everybody", "quarantine", "tactic", "policies", "tasks", "plot", "coordinators", "faults", "rounds", "show"])]
+    pub fleets: Option<NonZeroU64>,
     /// Show every round or event of a campaign
     // A flag that conflicts with `--referendums`, such as `--peer-worlds`, lifts the requirement.
     #[arg(long, requires = "referendums")]
@@ -1280,6 +1286,17 @@ pub struct Simulate {
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
+}
+
+/// How simulated colluders try to win more tasks than chance gives them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum SimulatedTactic {
+    /// They answer at once
+    AtOnce,
+    /// They stall, to draw further workers to their tasks
+    Stall,
+    /// They leave and return, to collect tasks
+    Return,
 }
 
 /// The faults that a simulation injects in addition to faulty workers.

@@ -170,6 +170,7 @@ impl StageHarness {
                 resumes: Vec::new(),
                 units: Vec::new(),
                 topology: CoreTopology::default(),
+                continuity: vote::Continuity::default(),
             };
             machine.handle(joined, 0)?;
             workers.push(Voter { key, domain, leases: Vec::new(), counted: Vec::new() });

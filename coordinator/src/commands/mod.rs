@@ -34,6 +34,7 @@ mod serve;
 mod session;
 mod shards;
 mod simulate;
+mod simulate_fleets;
 mod simulate_peers;
 mod simulation_report;
 mod standby;
@@ -195,9 +196,10 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
             BenchCommand::Agreement(arguments) => bench::agreement(arguments).await,
         },
         CoordinatorCommand::Simulate(arguments) if arguments.policies => policies::run(&arguments),
-        CoordinatorCommand::Simulate(arguments) => match arguments.peer_worlds {
-            Some(worlds) => simulate_peers::run(&arguments, worlds.get()),
-            None => simulate::run(&arguments),
+        CoordinatorCommand::Simulate(arguments) => match (arguments.peer_worlds, arguments.fleets) {
+            (Some(worlds), _) => simulate_peers::run(&arguments, worlds.get()),
+            (None, Some(fleets)) => Ok(simulate_fleets::run(&arguments, fleets.get())),
+            (None, None) => simulate::run(&arguments),
         },
         CoordinatorCommand::Open { job } => gateway::open(job.as_deref()).await,
         CoordinatorCommand::Top(reach) => gateway::top(&reach).await,

@@ -14,13 +14,14 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::json;
 use simulator::{
     Campaign, Options, Scenario, World, WorldReport,
+    fleet::Tactic,
     options::{FaultLevel, tolerated_with_coordinator, tolerated_without_coordinator},
     transcript::SimTranscript,
 };
 
 use super::simulation_report;
 use crate::{
-    arguments::{Simulate, SimulatedFaults},
+    arguments::{Simulate, SimulatedFaults, SimulatedTactic},
     exit::{CommandError, DONE, FALSE},
 };
 
@@ -61,6 +62,11 @@ fn options(arguments: &Simulate) -> Options {
         replicas: arguments.replicas,
         everybody: arguments.everybody || (rounds && arguments.replicas.is_none()),
         quarantine: arguments.quarantine,
+        tactic: arguments.tactic.map(|tactic| match tactic {
+            SimulatedTactic::AtOnce => Tactic::AtOnce,
+            SimulatedTactic::Stall => Tactic::Stall,
+            SimulatedTactic::Return => Tactic::Return,
+        }),
         coordinators: arguments.coordinators,
         faults,
     }

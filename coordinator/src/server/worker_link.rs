@@ -11,7 +11,7 @@ use job::outcome::Outcome;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, warn};
 use transport::{
-    CloseCode, Connection, FrameReader, FrameWriter, Opening, Stream,
+    CloseCode, Connection, ConnectionLost, FrameReader, FrameWriter, Opening, Stream,
     blob::{self, Blob, BlobSource},
     identity, task,
 };
@@ -83,7 +83,10 @@ impl WorkerLink {
                 () = shared.stop.cancelled() => DisconnectReason::Stopped,
             };
             drop(counted);
+            let is_orderly = matches!(end, DisconnectReason::Goodbye)
+                || matches!(connection.close_reason(), Some(ConnectionLost::ClosedByPeer { .. }));
             match end {
+                DisconnectReason::Goodbye => debug!(worker = %worker.short(), "a worker said goodbye"),
                 DisconnectReason::Gone(reason) => {
                     debug!(worker = %worker.short(), %reason, "a worker's connection ended");
                 }
@@ -98,7 +101,7 @@ impl WorkerLink {
                 }
             }
             // The send fails only if the coordinator is stopping.
-            let _ = shared.events.send(CoreEvent::WorkerDisconnected { worker, session }).await;
+            let _ = shared.events.send(CoreEvent::WorkerDisconnected { worker, session, is_orderly }).await;
         })
     }
 }
@@ -136,6 +139,7 @@ pub(crate) fn duplicate_key_message(other: SocketAddr) -> String {
 }
 
 enum DisconnectReason {
+    Goodbye,
     Gone(String),
     BadInput(String),
     Stopped,
@@ -156,7 +160,7 @@ async fn read(reader: &mut FrameReader, worker: NodeId, shared: &ServerContext) 
         };
         match validate(worker, message) {
             Ok(Some(report)) => permit.send(CoreEvent::FromWorker { worker, report }),
-            Ok(None) => return DisconnectReason::Gone("the worker said goodbye".to_owned()),
+            Ok(None) => return DisconnectReason::Goodbye,
             Err(invalid) => return DisconnectReason::BadInput(invalid.to_string()),
         }
     }

@@ -54,6 +54,8 @@ pub enum CoreEvent {
         worker: NodeId,
         /// Distinguishes this connection from a newer one of the same worker.
         session: u64,
+        /// Whether the worker has ended the connection itself.
+        is_orderly: bool,
     },
     ClientConnected {
         operator: String,

@@ -20,6 +20,8 @@ pub struct JobDefinition {
     pub file: Option<Arc<str>>,
     pub plan: Arc<Plan>,
     pub(super) priority: Priority,
+    /// Whether the job file sets `replicas`.
+    pub(super) names_replicas: bool,
 }
 
 impl JobDefinition {
@@ -39,7 +41,13 @@ impl JobDefinition {
             }
         };
         let Ok((spec, plan)) = submitted.plan(file.clone()) else { return Ok(None) };
-        Ok(Some(Self { submitted: submitted.clone(), file, plan: Arc::new(plan), priority: spec.priority }))
+        Ok(Some(Self {
+            submitted: submitted.clone(),
+            file,
+            plan: Arc::new(plan),
+            priority: spec.priority,
+            names_replicas: spec.names_replicas,
+        }))
     }
 
     /// Reads a job from the ledger and plans it, with the stages that it has added. Returns `None` if the job is
@@ -87,6 +95,7 @@ pub(super) struct PlannedTasks {
     is_question: bool,
     submitter: Submitter,
     priority: Priority,
+    names_replicas: bool,
 }
 
 impl PlannedTasks {
@@ -97,6 +106,7 @@ impl PlannedTasks {
             is_question: definition.submitted.is_question,
             submitter,
             priority: definition.priority,
+            names_replicas: definition.names_replicas,
         }
     }
 
@@ -174,6 +184,10 @@ impl Tasks for PlannedTasks {
 
     fn addressee(&self, index: u64) -> Option<NodeId> {
         self.plan.task(index)?.addressee()
+    }
+
+    fn wants_all_replicas(&self) -> bool {
+        self.names_replicas
     }
 
     fn submitter(&self) -> Submitter {

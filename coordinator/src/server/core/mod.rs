@@ -54,15 +54,16 @@ use timeline::Timeline;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
-use vote::{Input, Machine, Output, Rejected};
+use vote::{Continuity, Input, Machine, Output, Rejected};
 use wire::{
     ballot::AuthenticBallot,
     bundle::BundleItem,
     digest::Digest,
     identity::NodeId,
     ids::JobId,
-    message::Lease,
+    message::{CoordinatorMessage, Lease, WorkerContinuity},
     refusal::{Refusal, RefusalCode},
+    ticket::{Ticket, TicketKey},
     timeline::ReplicaState,
 };
 
@@ -101,6 +102,7 @@ pub struct Core {
     /// The enrolled and revoked keys, shared with the connection tasks.
     admission: Arc<Admission>,
     followers: Arc<FollowerReleases>,
+    ticket_key: TicketKey,
     connections: NodeConnections,
     jobs: JobRecords,
     stores: SharedStores,
@@ -196,10 +198,14 @@ impl Core {
     fn handle(&mut self, event: CoreEvent) {
         match event {
             CoreEvent::WorkerConnected(worker) => self.on_worker_connected(worker),
-            CoreEvent::WorkerDisconnected { worker, session } => {
+            CoreEvent::WorkerDisconnected { worker, session, is_orderly } => {
                 if self.connections.remove_worker(worker, session) {
                     info!(worker = %worker.short(), "worker left");
-                    self.apply_or_log(Input::WorkerLost { worker });
+                    self.apply_or_log(if is_orderly {
+                        Input::WorkerLeft { worker }
+                    } else {
+                        Input::WorkerLost { worker }
+                    });
                 }
             }
             CoreEvent::ClientConnected { operator, connection, session } => {
@@ -282,6 +288,8 @@ impl Core {
         self.connections.add_worker(worker, connected);
         self.send_quarantines(worker);
         self.apply_setting(&ClusterSetting::Drained(worker));
+        let WorkerContinuity { process, tickets, follows_pace } = introduction.continuity;
+        let tickets = tickets.iter().filter_map(|sealed| self.ticket_key.open(worker, sealed)).collect();
         self.apply_or_log(Input::WorkerJoined {
             worker,
             operator,
@@ -291,6 +299,7 @@ impl Core {
             resumes: introduction.resumes,
             units,
             topology: introduction.topology,
+            continuity: Continuity { process, tickets, follows_pace },
         });
     }
 
@@ -394,7 +403,9 @@ impl Core {
                 audit,
                 witness,
                 cpu_suffices,
+                ticket_seat,
             } => {
+                let ticket = ticket_seat.map(|seat| Ticket { replica, engine, formula, seat });
                 let question =
                     self.driver.machine().job(replica.job).is_some_and(vote::Job::is_light_question);
                 let lease = Lease {
@@ -409,10 +420,15 @@ impl Core {
                     question,
                     task: None,
                     compare_at: None,
-                    ticket: None,
+                    ticket: ticket.map(|ticket| self.ticket_key.seal(worker, &ticket)),
                 };
                 self.trace_lease(worker, &lease);
                 self.lease(worker, lease);
+            }
+            Output::Pace { worker, heartbeat_ms } => {
+                if let Some(connected) = self.connections.worker(worker) {
+                    connected.send_or_close([CoordinatorMessage::Pace { heartbeat_ms }]);
+                }
             }
             Output::Compare { worker, replica, place } => self.lease_comparison(worker, replica, place),
             Output::Cancel { worker, replica } => {

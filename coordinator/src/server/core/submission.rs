@@ -39,7 +39,13 @@ impl Core {
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
         let is_question = submitted.is_question;
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
-        let definition = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
+        let definition = JobDefinition {
+            submitted: submitted.clone(),
+            file,
+            plan,
+            priority: spec.priority,
+            names_replicas: spec.names_replicas,
+        };
         let tasks =
             Box::new(PlannedTasks::new(&definition, submitter(self.state(), submitted.submitter, user)));
         let mut record = JobRecord::new(Some(definition), is_question);

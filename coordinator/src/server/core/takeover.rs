@@ -13,7 +13,7 @@ use timeline::Timeline;
 use tokio::sync::mpsc;
 use tracing::info;
 use vote::{Machine, Takeover, TakeoverError, Tasks};
-use wire::ids::JobId;
+use wire::{ids::JobId, ticket::TicketKey};
 
 use super::{
     Core, CoreEvent,
@@ -67,6 +67,7 @@ impl Core {
             inbox: CoreInbox::new(events, &shared.events),
             admission: Arc::clone(&shared.admission),
             followers: Arc::clone(&shared.followers),
+            ticket_key: TicketKey::of(shared.admission.key()),
             connections: NodeConnections::default(),
             jobs: JobRecords::default(),
             stores: SharedStores::of(shared),

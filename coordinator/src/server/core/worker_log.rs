@@ -18,7 +18,7 @@ impl Core {
                 info!(%worker, %name, "a worker is suspect: it is silent, and gets no new leases");
             }
             Liveness::Standby => {
-                warn!(%worker, %name, "a worker is on standby: it is silent, and its leases go to others");
+                warn!(%worker, %name, "a worker is on standby: it is silent, and others take over its tasks");
             }
         }
     }

@@ -14,7 +14,7 @@
 //!   appended. Lost entries were never reported, so workers cast their ballots again and clients resubmit
 //!   their jobs.
 //! - *Leases do not survive.* Leases, cancellations and requests for outcomes are sent immediately, because
-//!   they reveal no decision. The next leader leases the open tasks again.
+//!   they reveal no decision. The next leader leases the open tasks again, and honours the tickets of their workers.
 //!
 //! An entry that violates a rule ([`Machine::violation`]) stops the driver as a crash would: it commits nothing more,
 //! and returns no more steps.
@@ -78,7 +78,7 @@ impl<D: Decider, Action, Lease, Extra: Default> Driver<D, Action, Lease, Extra> 
     pub fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match &input {
             Input::WorkerJoined { worker, .. } => self.outboxes.open(*worker),
-            Input::WorkerLost { worker } => self.outboxes.close(worker),
+            Input::WorkerLeft { worker } | Input::WorkerLost { worker } => self.outboxes.close(worker),
             _ => {}
         }
         self.decider.handle(input, now_ms)
@@ -109,6 +109,7 @@ impl<D: Decider, Action, Lease, Extra: Default> Driver<D, Action, Lease, Extra> 
             let urgency = match output {
                 Output::Record(_)
                 | Output::Lease { .. }
+                | Output::Pace { .. }
                 | Output::Compare { .. }
                 | Output::Cancel { .. }
                 | Output::Screening { .. }

@@ -9,6 +9,7 @@ use vote::{Config, Machine};
 
 use crate::{
     decider::SimDecider,
+    fleet::{FleetPlan, run_fleet_with},
     invariants::Violation,
     options::Options,
     rng::per_million,
@@ -98,7 +99,10 @@ impl Campaign {
     /// Runs the next world with a decider from `make`. Returns `false` if no world is left.
     pub fn run_next_with<D: SimDecider>(&mut self, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> bool {
         let Some((scenario, tasks)) = self.next_scenario() else { return false };
-        let (report, _) = World::with_decider(scenario, make).run();
+        let report = match self.colluding_fleet(scenario.seed, tasks) {
+            Some(plan) => run_colluding(&plan, &make),
+            None => World::with_decider(scenario, make).run().0,
+        };
         self.accumulate(report, tasks);
         true
     }
@@ -109,6 +113,12 @@ impl Campaign {
         let (report, transcript) = World::new(scenario.clone()).with_transcript().run();
         self.accumulate(report, tasks);
         Some((scenario, transcript?))
+    }
+
+    /// Returns `None` unless the colluders have a tactic.
+    fn colluding_fleet(&self, seed: u64, tasks: u32) -> Option<FleetPlan> {
+        let Options { collude, replicas, tactic, .. } = self.options;
+        Some(FleetPlan::colluding(seed, collude?, replicas?, tactic?, tasks))
     }
 
     fn next_scenario(&self) -> Option<(Scenario, u32)> {
@@ -142,6 +152,31 @@ impl Campaign {
     }
 }
 
+/// Runs a fleet with colluders, and reports it like a world.
+fn run_colluding<D: SimDecider>(plan: &FleetPlan, make: &dyn Fn(Config, [u8; 32]) -> D) -> WorldReport {
+    let report = run_fleet_with(plan, make);
+    let counts = report.counts;
+    let faulty = plan.colluders();
+    WorldReport {
+        seed: plan.seed,
+        tasks: plan.tasks.count,
+        faulty,
+        keeps_fault_bound: faulty <= plan.policy.tolerate,
+        counts: WorldCounts {
+            accepted: counts.accepted,
+            wrong: counts.wrong,
+            undecided: counts.unaccepted,
+            unfinished: plan.tasks.count - counts.accepted - counts.unaccepted,
+            disputes: counts.disputes,
+            leases: counts.leases,
+            ballots: counts.ballots,
+            ..WorldCounts::default()
+        },
+        violation: report.violation,
+        ended_us: report.ended_ms * 1000,
+    }
+}
+
 /// Returns the arguments to `coordinator` that reproduce one world.
 #[must_use]
 pub fn reproduction(options: &Options, seed: u64, tasks: u32) -> String {
@@ -158,6 +193,10 @@ pub fn reproduction(options: &Options, seed: u64, tasks: u32) -> String {
     push_flag("collude", options.collude.map(|collude| collude.to_string()));
     push_flag("replicas", options.replicas.map(|replicas| replicas.to_string()));
     push_flag("coordinators", options.coordinators.map(|coordinators| coordinators.to_string()));
+    if let Some(tactic) = options.tactic {
+        let _ = write!(command, " --tactic {} --seed {seed} --referendums {tasks}", tactic.name());
+        return command;
+    }
     if options.everybody {
         command.push_str(" --everybody");
     }

@@ -13,7 +13,7 @@
 //! ```
 //!
 //! Each violation is reported with the command that reproduces it. [`peers`] has worlds of another kind, for the
-//! policy that chooses coordinators.
+//! policy that chooses coordinators. A [`fleet`] has long tasks, and machines that come and go.
 //!
 //! # What a world is made of
 //!
@@ -60,6 +60,7 @@ pub mod costs;
 pub mod decider;
 pub mod dependencies;
 pub mod disk;
+pub mod fleet;
 pub mod invariants;
 pub mod network;
 pub mod options;

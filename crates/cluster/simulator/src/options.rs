@@ -3,6 +3,8 @@
 
 use wire::limits::{GROUP_MEMBERS_MAX, REPLICAS_MAX};
 
+use crate::fleet::Tactic;
+
 pub const NODES_MAX: u32 = 1000;
 /// The maximum number of nodes in a world whose size is chosen at random.
 pub const NODES_DRAWN_MAX: u32 = 12;
@@ -53,6 +55,8 @@ pub struct Options {
     /// With `collude`, whether workers that are often wrong are quarantined, as they are in other worlds.
     /// Without quarantine, the rate of wrong verdicts is that of a plain majority vote.
     pub quarantine: bool,
+    /// With `collude` and `replicas`, how the colluders use the length of long tasks. The worlds are then fleets.
+    pub tactic: Option<Tactic>,
     /// The number of coordinators that share the ledger. If unset, it is chosen at random with `FaultLevel::All`
     /// and is 1 otherwise.
     pub coordinators: Option<u32>,
@@ -69,6 +73,7 @@ impl Default for Options {
             replicas: None,
             everybody: false,
             quarantine: false,
+            tactic: None,
             coordinators: None,
             faults: FaultLevel::All,
         }

@@ -14,6 +14,7 @@ use wire::{
     domain::{Axis, Engine},
     formula::Formula,
     identity::NodeId,
+    ticket::Ticket,
 };
 
 use crate::{
@@ -155,14 +156,45 @@ pub(crate) fn admit_insiders(tally: &mut Tally, roster: &WorkerRoster) {
     }
 }
 
-/// Returns whether an idle worker other than `except` could take a seat.
-pub(crate) fn idle_worker_fits(tally: &Tally, roster: &WorkerRoster, except: &NodeId) -> bool {
-    roster.iter().any(|(id, worker)| {
-        id != except
-            && worker.leases.is_empty()
-            && worker.has_capacity(tally.terms().weight)
-            && place(tally, id, worker).is_ok()
-    })
+/// Returns whether a worker could compute the task, whatever it has done on it so far.
+pub(crate) fn is_capable(tally: &Tally, worker: &Worker) -> bool {
+    let terms = tally.terms();
+    !worker.is_draining
+        && !worker.too_large.contains(&terms.id)
+        && terms.needs.iter().all(|need| need.lack(&worker.capabilities).is_none())
+        && worker.usable_engines().any(|(engine, _)| terms.engines.contains(engine))
+}
+
+/// Returns whether a worker could be company for a late replica. The late one does not count towards the spread.
+pub(crate) fn may_accompany(tally: &Tally, id: &NodeId, worker: &Worker) -> bool {
+    match place(tally, id, worker) {
+        Ok(_) | Err(Unfit::NotDistinct(Axis::Engine | Axis::Formula)) => true,
+        Err(_) => false,
+    }
+}
+
+/// Returns whether a worker can compute a replica now, as it was placed earlier.
+pub(crate) fn can_take(tally: &Tally, worker: &Worker, placement: &Placement) -> bool {
+    is_capable(tally, worker)
+        && worker.has_device(placement.engine, &placement.device)
+        && has_slot(tally, worker, placement)
+}
+
+/// Returns the placement of a replica that an earlier leader has leased, if the task still has a use for it. The worker
+/// needs no free slot, because it has begun or finished the work.
+pub(crate) fn place_as_before(
+    tally: &Tally,
+    id: &NodeId,
+    worker: &Worker,
+    ticket: &Ticket,
+) -> Option<Placement> {
+    let Ticket { engine, formula, seat, .. } = *ticket;
+    let (_, device) = worker.usable_engines().find(|(own, _)| *own == engine)?;
+    let fits = tally.terms().needs.iter().all(|need| need.lack(&worker.capabilities).is_none())
+        && tally.formulas().any(|allowed| allowed == formula)
+        && tally.may_ask(id)
+        && tally.may_adopt(seat);
+    fits.then(|| Placement { engine, device: Arc::clone(device), formula, audit: None })
 }
 
 fn occurrences(values: &[String], value: &str) -> usize {

@@ -20,9 +20,10 @@ use wire::{
 
 use crate::{
     dispatch,
-    input::{Output, OutputQueue, TaskKey, TaskTerms, Tasks},
+    input::{TaskKey, TaskTerms, Tasks},
     jobs::{Jobs, Search},
     roster::{Arrival, WorkerRoster},
+    tally::Tally,
 };
 
 pub(crate) const JOB: JobId = JobId([7; 16]);
@@ -54,6 +55,8 @@ pub(crate) fn roster(workers: u8) -> WorkerRoster {
         let arrival = Arrival {
             units: Vec::new(),
             topology: CoreTopology::default(),
+            process: None,
+            follows_pace: false,
             operator: format!("operator {number}"),
             engines,
             slots: 2,
@@ -78,7 +81,6 @@ pub(crate) fn digest(text: &str) -> Digest {
 /// Leases the job's first task to a worker.
 pub(crate) fn lease(jobs: &mut Jobs, roster: &mut WorkerRoster, number: u8) -> ReplicaId {
     let id = worker(number);
-    let mut outputs = OutputQueue::new();
     let known = roster.get(&id).expect("the worker has joined");
     if jobs.tally(TaskKey { job: JOB, index: 0 }).is_none() {
         let rng = &mut crate::rng::ScheduleRng::new([0; 32]);
@@ -94,12 +96,11 @@ pub(crate) fn lease(jobs: &mut Jobs, roster: &mut WorkerRoster, number: u8) -> R
     }
     let tally = jobs.tally(TaskKey { job: JOB, index: 0 }).expect("it was opened");
     let placement = dispatch::place(tally, &id, known).expect("a seat is vacant");
+    let weight = tally.terms().weight;
     let operator = Arc::clone(&known.operator);
-    let (replica, weight) = jobs
-        .lease(TaskKey { job: JOB, index: 0 }, id, operator, placement, 0, &mut outputs)
-        .expect("the task is known");
+    let grant = |tally: &mut Tally| tally.lease(id, operator, placement, 0);
+    let replica = jobs.lease(TaskKey { job: JOB, index: 0 }, grant).expect("the task is known");
     roster.add_lease(&id, replica, weight);
-    assert!(matches!(outputs.pop_front(), Some(Output::Lease { worker, .. }) if worker == id));
     replica
 }
 

@@ -27,9 +27,13 @@ use wire::{
     ids::{JobId, TaskId},
     message::{AuditOrder, EngineIntroduction, ScreeningOrder},
     status::{JobState, Liveness},
+    ticket::Ticket,
     topology::CoreTopology,
     unit::Unit,
 };
+
+/// The fastest constants take some seconds for a value of this length.
+const LONG_VALUE_BYTES: u64 = 10_000_000;
 
 /// Names a task by its job and its index in that job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -85,6 +89,10 @@ pub trait Tasks: Send {
     fn addressee(&self, _index: u64) -> Option<NodeId> {
         None
     }
+    /// Returns whether even a long task begins with all the replicas of the policy.
+    fn wants_all_replicas(&self) -> bool {
+        false
+    }
     /// The submitter that is charged for the workers' time.
     fn submitter(&self) -> Submitter {
         Submitter::default()
@@ -116,6 +124,8 @@ pub struct TaskTerms {
     pub is_long_arithmetic: bool,
     /// A coarse estimate of the running time.
     pub weight: Weight,
+    /// Whether the size of the task shows that it takes more than some seconds.
+    pub is_long: bool,
     pub audits: AuditMethod,
     /// What a worker must be capable of.
     pub needs: Vec<Need>,
@@ -131,6 +141,7 @@ impl TaskTerms {
             engines: &[Engine::Cpu],
             is_long_arithmetic: false,
             weight: Weight::Light,
+            is_long: false,
             audits: AuditMethod::Nothing,
             needs: Vec::new(),
         }
@@ -155,16 +166,29 @@ impl TaskTerms {
     /// Returns the terms of a task whose job has this version of answers.
     #[must_use]
     pub fn in_version(task: &Task, answers: Version) -> Self {
+        let is_long_arithmetic = task.execution().is_long_arithmetic;
         Self {
             id: task.id(),
             formulas: answers.formulas(task.formulas()),
             engines: task.engines(),
-            is_long_arithmetic: task.execution().is_long_arithmetic,
+            is_long_arithmetic,
             weight: task.weight(),
+            is_long: is_long_arithmetic && task.outcome_bytes_max() >= LONG_VALUE_BYTES,
             audits: task.audits(),
             needs: task.needs_in(answers),
         }
     }
+}
+
+/// What lets the work of a worker go on across its connections.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Continuity {
+    /// A number that changes at each start of the worker, if it names one.
+    pub process: Option<u64>,
+    /// Authenticated as sealed for this worker by a leader of this cluster.
+    pub tickets: Vec<Ticket>,
+    /// Whether the worker obeys [`Output::Pace`].
+    pub follows_pace: bool,
 }
 
 /// An event that the driver reports to the machine.
@@ -183,8 +207,13 @@ pub enum Input {
         /// Its cores and cards. Empty if it names none.
         units: Vec<Unit>,
         topology: CoreTopology,
+        continuity: Continuity,
     },
-    /// A worker disconnected.
+    /// A worker has said goodbye, or has closed its connection.
+    WorkerLeft {
+        worker: NodeId,
+    },
+    /// The connection of a worker broke.
     WorkerLost {
         worker: NodeId,
     },
@@ -273,7 +302,7 @@ pub enum Input {
         /// The digest of the outcome that the worker now holds.
         digest: Digest,
     },
-    /// An operator lifted the quarantine of a worker's engines and units.
+    /// An operator lifted the quarantine of a worker's engines and units, and ended its rest.
     Readmitted {
         worker: NodeId,
     },
@@ -328,7 +357,7 @@ impl Input {
 /// A command for the driver.
 ///
 /// Outputs are ordered. The driver must hold back everything after an [`Output::Record`] until that record is
-/// durable. Only [`Output::Lease`], [`Output::Compare`], [`Output::Cancel`], [`Output::Screening`],
+/// durable. Only [`Output::Lease`], [`Output::Pace`], [`Output::Compare`], [`Output::Cancel`], [`Output::Screening`],
 /// [`Output::Fetch`] and [`Output::FetchEvidence`] may overtake a record, because they reveal no decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
@@ -350,7 +379,11 @@ pub enum Output {
         witness: bool,
         /// Whether the lease is for a GPU although the policy does not need one.
         cpu_suffices: bool,
+        /// Set if the worker gets a [`Ticket`] for this seat.
+        ticket_seat: Option<u32>,
     },
+    /// Ask a worker for heartbeats at this interval.
+    Pace { worker: NodeId, heartbeat_ms: u64 },
     /// Have a worker compare a task with the reference evaluator at this encoded place, then report
     /// [`Input::FindingCast`] or [`Input::ReplicaFailed`].
     Compare { worker: NodeId, replica: ReplicaId, place: Vec<u8> },

@@ -29,7 +29,7 @@ mod settlement;
 pub mod tally;
 mod waiting;
 
-pub use input::{Input, Output, Rejected, Submitter, TaskTerms, Tasks};
+pub use input::{Continuity, Input, Output, Rejected, Submitter, TaskTerms, Tasks};
 pub use jobs::Job;
 pub use machine::{Config, Machine, Takeover, TakeoverError, UNIT_BALLOTS_PERIOD_MS};
 pub use roster::WorkerRecord;

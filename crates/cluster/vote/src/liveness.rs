@@ -20,6 +20,11 @@ use wire::limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, LIVENESS_WINDOW_MAX, SUSP
 const QUANTILES_MILLI: [u64; SUSPICION_THRESHOLD_MAX as usize] =
     [1282, 2327, 3091, 3720, 4265, 4754, 5200, 5613, 5998, 6362, 6707, 7035, 7349, 7651, 7942, 8223];
 
+/// Up to this many workers send heartbeats at the configured interval. Twice as many send them half as often.
+const PACED_WORKERS: u64 = 64;
+/// The interval grows no further than this, which keeps a connection from timing out.
+const PACE_MS_MAX: u64 = 8000;
+
 /// The heartbeat interval and the suspicion threshold of the failure detector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LivenessConfig {
@@ -47,6 +52,26 @@ impl LivenessConfig {
     #[must_use]
     pub fn heartbeat_ms(&self) -> u64 {
         self.heartbeat_ms
+    }
+
+    /// Returns the settings for a worker that is asked for heartbeats at another interval.
+    pub(crate) fn at_pace(self, heartbeat_ms: u64) -> Self {
+        Self { heartbeat_ms, ..self }
+    }
+
+    /// Returns the interval of heartbeats for a cluster of this many workers, which has been `current_ms`. It doubles as
+    /// the cluster grows, and halves only when the cluster has shrunk well below that size.
+    pub(crate) fn pace_ms(self, workers: usize, current_ms: u64) -> u64 {
+        let served = |pace_ms: u64| PACED_WORKERS * (pace_ms / self.heartbeat_ms);
+        let workers = workers as u64;
+        let mut pace_ms = current_ms;
+        while workers > served(pace_ms) && 2 * pace_ms <= PACE_MS_MAX {
+            pace_ms *= 2;
+        }
+        while pace_ms > self.heartbeat_ms && 4 * workers <= 3 * served(pace_ms / 2) {
+            pace_ms /= 2;
+        }
+        pace_ms
     }
 
     /// The phi at which a worker becomes suspect.
@@ -116,6 +141,10 @@ impl FailureDetector {
     #[must_use]
     pub fn new(config: LivenessConfig, now_ms: u64) -> Self {
         Self { config, last_message_ms: now_ms, intervals_ms: VecDeque::new(), sum_ms: 0, sum_of_squares: 0 }
+    }
+
+    pub(crate) fn heartbeat_ms(&self) -> u64 {
+        self.config.heartbeat_ms
     }
 
     pub fn record_message(&mut self, now_ms: u64) {

@@ -68,16 +68,17 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
     if job.is_paused && !job.state().is_over() {
         return Some("it is paused; `coordinator resume` resumes it".to_owned());
     }
-    let alive: Vec<_> = roster.iter().filter(|(_, worker)| worker.is_alive()).collect();
-    let draining = alive.iter().filter(|(_, worker)| worker.is_draining).count();
-    if draining > 0 && draining == alive.len() && job.wants_workers() {
-        return Some(waits_for_drained(draining, draining));
+    if job.is_held && !job.state().is_over() {
+        return Some("the coordinator has just begun to lead, and waits a moment for its workers".to_owned());
     }
-    if alive.is_empty() && job.wants_workers() {
-        return Some(match roster.iter().filter(|(_, worker)| worker.connected).count() {
-            0 => "no worker is connected".to_owned(),
-            1 => "the only worker here has fallen silent".to_owned(),
-            silent => format!("all {silent} workers here have fallen silent"),
+    let alive = || roster.iter().filter(|(_, worker)| worker.is_alive());
+    if job.wants_workers() && alive().all(|(_, worker)| worker.is_draining) {
+        let connected = roster.iter().filter(|(_, worker)| worker.connected).count();
+        return Some(match (alive().count(), connected) {
+            (0, 0) => "no worker is connected".to_owned(),
+            (0, 1) => "the only worker here has fallen silent".to_owned(),
+            (0, silent) => format!("all {silent} workers here have fallen silent"),
+            (draining, _) => waits_for_drained(draining, draining),
         });
     }
     if let Some(index) = job.unheld.first().filter(|_| job.all_decided()) {
@@ -91,15 +92,22 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
     let mut quarantined = Vec::new();
     let mut small = 0;
     let mut lacks = Vec::new();
-    for (id, worker) in &alive {
+    let mut failing = Vec::new();
+    for (id, worker) in alive() {
         match dispatch::place(tally, id, worker) {
+            Ok(_) if worker.failures.is_resting() || job.failing_workers.bars(id) => failing.push(worker),
             Ok(_) => return None,
             Err(Unfit::NotDistinct(axis)) => missing = missing.or(Some(axis)),
-            Err(Unfit::Quarantined) => quarantined.push(**id),
+            Err(Unfit::Quarantined) => quarantined.push(*id),
             Err(Unfit::OutOfMemory) => small += 1,
             Err(Unfit::Lacks(lack)) => lacks.push(lack),
             Err(Unfit::AlreadyAsked | Unfit::Draining) => {}
         }
+    }
+    let alive: Vec<_> = alive().collect();
+    let draining = alive.iter().filter(|(_, worker)| worker.is_draining).count();
+    if let Some(reason) = failing.first().and_then(|worker| worker.failures.last_reason()) {
+        return Some(waits_for_sound(index, failing.len(), alive.len(), reason));
     }
     if let Some(reason) = tally.too_large().filter(|_| small > 0) {
         return Some(waits_for_memory(index, small, alive.len(), reason));
@@ -134,6 +142,13 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
 fn waits_for_drained(draining: usize, workers: usize) -> String {
     let verb = if draining == 1 { "is" } else { "are" };
     format!("{draining} of the {workers} workers here {verb} drained; `coordinator readmit` ends a drain")
+}
+
+fn waits_for_sound(index: u64, failing: usize, workers: usize, reason: &str) -> String {
+    let verb = if failing == 1 { "keeps" } else { "keep" };
+    format!(
+        "task {index} waits for another worker: {failing} of the {workers} here {verb} failing ({reason})"
+    )
 }
 
 fn waits_for_memory(index: u64, small: usize, workers: usize, reason: &str) -> String {
@@ -250,7 +265,7 @@ fn waits_for_more(index: u64, workers: usize, tally: &Tally) -> String {
         None => waits,
     };
     match tally.failures().last() {
-        Some(reason) => format!("{waits}; one could not compute it: {reason}"),
+        Some(failure) => format!("{waits}; one could not compute it: {}", failure.reason),
         None => waits,
     }
 }

@@ -24,8 +24,6 @@ pub struct Ticket {
     pub formula: Formula,
     /// The seat of the task's vote for which the worker was drawn.
     pub seat: u32,
-    /// The date of the lease, in milliseconds since the Unix epoch.
-    pub issued_ms: u64,
 }
 
 /// A ticket as it travels: its keyed hash, followed by its canonical encoding.

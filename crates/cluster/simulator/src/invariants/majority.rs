@@ -41,8 +41,12 @@ pub(super) fn check(
         return fail(format!("task {index} is accepted with {votes} ballots, and the quorum is {quorum}"));
     }
     let tally = machine.job(task.job).and_then(|job| job.tally(index));
-    // A replica that recomputes the outcome after the verdict does not affect the vote.
-    let computing = |tally: &Tally| tally.outstanding().filter(|(_, issued)| issued.audit.is_none()).count();
+    // A replica that recomputes the outcome after the verdict does not affect the vote. Replicas that share a seat
+    // cast one ballot.
+    let computing = |tally: &Tally| {
+        let replicas = tally.outstanding().filter(|(_, issued)| issued.audit.is_none());
+        replicas.map(|(_, issued)| issued.seat).collect::<BTreeSet<_>>().len()
+    };
     let outstanding = tally.filter(|tally| tally.is_open()).map_or(0, computing);
     if needs_majority && 2 * votes <= all + outstanding {
         let detail = format!(

@@ -2,7 +2,7 @@
 //! coordinator does. Any output that reveals a decision waits for the disk.
 
 use driver::{DriverStep, Order, Orders, Peers};
-use vote::{Input, Output};
+use vote::{Continuity, Input, Output, tally::Tally};
 use wire::{
     ballot::{AuthenticBallot, Ballot, SignedBallot},
     bundle::BundleItem,
@@ -103,6 +103,7 @@ impl<D: SimDecider> World<D> {
             resumes: worker.resumes(),
             units: Vec::new(),
             topology: CoreTopology::default(),
+            continuity: Continuity { process: Some(worker.incarnation.into()), ..Continuity::default() },
         };
         self.handle_input(joined)?;
         self.fail_evidence_of(number)
@@ -229,8 +230,15 @@ impl<D: SimDecider> World<D> {
         };
         let rejected_before = self.counts.rejected;
         self.handle_input_then(input, |world| {
-            // A ballot on a settled task does not count.
-            if world.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index)).is_none() {
+            // A ballot on a settled task does not count, and neither does one for a seat that has cast its ballot.
+            let tally = world.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
+            let is_entered = |tally: &Tally| {
+                let worker = &ballot.worker;
+                audit.is_some()
+                    || tally.ballots().contains_key(worker)
+                    || tally.equivocations().contains_key(worker)
+            };
+            if !tally.is_some_and(is_entered) {
                 return;
             }
             world.counts.ballots += 1;
@@ -336,8 +344,8 @@ impl<D: SimDecider> World<D> {
                 self.report_search(job)?;
                 self.handle_input(Input::PlanCompleted { job })?;
             }
-            // No simulated worker objects.
-            Output::Compare { .. } | Output::Screening { .. } => {}
+            // No simulated worker objects, or follows a pace.
+            Output::Compare { .. } | Output::Pace { .. } | Output::Screening { .. } => {}
             Output::Readmit { .. } => self.counts.readmissions += 1,
             Output::LivenessChanged { worker, liveness } => {
                 self.counts.standbys += u64::from(liveness == Liveness::Standby);

@@ -106,6 +106,7 @@ impl<D: SimDecider> World<D> {
             | Output::Fetch { .. }
             | Output::FetchEvidence { .. }
             | Output::Compare { .. }
+            | Output::Pace { .. }
             | Output::Screening { .. }
             | Output::PlanStage { .. }
             | Output::Quarantine { .. }

@@ -42,6 +42,7 @@ impl Tasks for SimulatedTasks {
             formulas: self.formulas,
             engines: ENGINES,
             weight: Weight::Light,
+            is_long: false,
             audits: self.audits,
             needs: Vec::new(),
             is_long_arithmetic: false,

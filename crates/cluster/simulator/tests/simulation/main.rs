@@ -3,6 +3,7 @@
 
 mod campaigns;
 mod disk;
+mod fleets;
 mod peers;
 mod planted;
 mod statistics;

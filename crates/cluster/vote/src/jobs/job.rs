@@ -14,13 +14,16 @@ use record::{
     state::{JobFacts, TaskSet},
 };
 use wire::{
+    ballot::ReplicaId,
     digest::Digest,
     domain::Engine,
     identity::NodeId,
     status::{JobProgress, JobState},
 };
 
-use super::{paged_map::PagedMap, vacancies::Vacancies};
+use super::{
+    durations::Durations, failing_workers::FailingWorkers, paged_map::PagedMap, vacancies::Vacancies,
+};
 use crate::{
     dispatch,
     input::{Submitter, TaskTerms, Tasks},
@@ -83,6 +86,8 @@ pub struct Job {
     pub(crate) submitter: Submitter,
     pub(crate) priority: Priority,
     pub(crate) is_paused: bool,
+    /// Whether a new leader still waits for the workers that may be computing its tasks.
+    pub(crate) is_held: bool,
     is_light_question: bool,
     /// The time that the last finished replica used.
     pub(crate) last_used_us: Option<u64>,
@@ -108,10 +113,10 @@ pub struct Job {
     pub(crate) seats_all_workers: bool,
     /// The number of every task's first replica.
     first_number: u32,
-    /// The moving average of the time from lease to ballot. `None` before the first ballot.
-    pub(crate) typical_ms: Option<u64>,
-    /// Whether the timer that checks for stragglers is set.
-    pub(crate) straggler_timer_set: bool,
+    pub(crate) durations: Durations,
+    pub(crate) failing_workers: FailingWorkers,
+    /// Whether the timer of the next review is set.
+    pub(super) is_review_planned: bool,
     pub(crate) state: JobState,
     pub(crate) submitted_ms: u64,
 }
@@ -128,6 +133,7 @@ impl Job {
             submitter: tasks.submitter(),
             priority: if tasks.is_question() { Priority::High } else { tasks.priority() },
             is_paused: false,
+            is_held: false,
             is_light_question: light_question.is_some(),
             last_used_us: None,
             served_ms: now_ms,
@@ -151,8 +157,9 @@ impl Job {
             late: BTreeSet::new(),
             seats_all_workers: false,
             first_number,
-            typical_ms: None,
-            straggler_timer_set: false,
+            durations: Durations::default(),
+            failing_workers: FailingWorkers::default(),
+            is_review_planned: false,
             state: JobState::Running,
             submitted_ms: now_ms,
         }
@@ -252,7 +259,7 @@ impl Job {
     }
 
     pub(crate) fn wants_workers(&self) -> bool {
-        !self.is_paused && (!self.vacancies.is_empty() || self.has_unopened())
+        !self.is_paused && !self.is_held && (!self.vacancies.is_empty() || self.has_unopened())
     }
 
     /// Returns the number of open tasks from which a worker's next task is chosen at random: as many as
@@ -280,14 +287,58 @@ impl Job {
             return None;
         }
         let terms = self.next_terms.take()?;
+        let is_long = self.seems_long(&terms, workers_live);
+        self.open(next, terms, is_long, workers_live, now_ms);
+        Some(next)
+    }
+
+    fn open(&mut self, index: u64, terms: TaskTerms, is_long: bool, workers_live: u32, now_ms: u64) {
+        let Some(tasks) = &self.tasks else { return };
         let rules = self.rules(&terms, workers_live);
         let weight = terms.weight;
         let mut tally = Box::new(Tally::new(terms, rules, now_ms));
-        tally.has_fallback = tasks.has_fallback(next);
-        self.tallies.insert(next, tally);
-        self.vacancies.insert(next, weight);
+        tally.has_fallback = tasks.has_fallback(index);
+        let is_sampled = self.policy.electorate == Electorate::Sample && !self.seats_all_workers;
+        if is_long && is_sampled && !tasks.wants_all_replicas() {
+            tally.make_lean();
+        }
+        self.tallies.insert(index, tally);
+        self.vacancies.insert(index, weight);
         self.skip_opened();
-        Some(next)
+    }
+
+    /// Returns whether a task should begin with the quorum's replicas. While the length of the job's tasks is unknown,
+    /// it does so if the workers could not give every task all its replicas at once anyway.
+    fn seems_long(&self, terms: &TaskTerms, workers_live: u32) -> bool {
+        let replicas = self.policy.replicas;
+        let are_workers_short = || {
+            (self.task_count - self.decided).saturating_mul(replicas.into())
+                > workers_live.max(replicas).into()
+        };
+        terms.weight == Weight::Heavy
+            && (terms.is_long || self.durations.are_long().unwrap_or_else(are_workers_short))
+    }
+
+    /// Opens the task of a replica that an earlier leader has leased, unless it is open, decided or not ready.
+    pub(crate) fn reopen(&mut self, replica: &ReplicaId, workers_live: u32, now_ms: u64) {
+        let index = replica.index;
+        let Some(tasks) = self.tasks.as_ref().filter(|_| index < self.task_count) else { return };
+        let prerequisites = tasks.prerequisites(index);
+        let is_ready = prerequisites == 0 || self.decided >= prerequisites && self.unheld.is_empty();
+        if !is_ready || self.settled.contains(index) || self.tallies.contains_key(index) {
+            return;
+        }
+        let terms = tasks.terms(index);
+        if terms.id == replica.task {
+            // A task that has outlasted a leader is not short.
+            self.open(index, terms, true, workers_live, now_ms);
+        }
+    }
+
+    /// Returns whether the next task to be opened is heavy.
+    pub(crate) fn has_heavy_tasks_next(&self) -> bool {
+        let tasks = self.tasks.as_ref().filter(|_| self.has_unopened() && !self.is_screening());
+        tasks.is_some_and(|tasks| tasks.terms(self.next_unopened).weight == Weight::Heavy)
     }
 
     /// Opens all undecided tasks of a screening. Returns the addressee of every task, with the task's index.
@@ -338,6 +389,9 @@ impl Job {
         opened: &mut Vec<u64>,
     ) -> Option<(u64, Placement)> {
         let Search { electors: workers_live, may_open, now_ms, .. } = search;
+        if self.failing_workers.bars(id) {
+            return None;
+        }
         let choice = self.choice(workers_live);
         while may_open
             && self.vacancies.len() < choice
@@ -428,7 +482,7 @@ impl Job {
         self.growth = Growth::Possible;
         self.is_light_question = false;
         // The durations of earlier tasks say nothing about those of this stage.
-        self.typical_ms = None;
+        self.durations = Durations::default();
         self.skip_opened();
     }
 
@@ -437,6 +491,7 @@ impl Job {
         self.tasks = None;
         self.next_terms = None;
         self.vacancies.clear();
+        self.failing_workers = FailingWorkers::default();
     }
 
     /// Settles all tasks at once, and drops their tallies. None may have a lease.

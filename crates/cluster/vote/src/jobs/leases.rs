@@ -1,15 +1,18 @@
 //! Grants, ends, resumes and expires the leases of all jobs.
 
-use std::sync::Arc;
-
 use ::job::task::Weight;
-use wire::{ballot::ReplicaId, domain::Engine, identity::NodeId, ids::JobId};
+use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId};
 
 use super::Jobs;
 use crate::{
-    input::{Output, OutputQueue, Rejected, TaskKey},
-    tally::{Placement, Tally},
+    input::{Rejected, TaskKey},
+    liveness::FailureDetector,
+    roster::WorkerRoster,
+    tally::Tally,
 };
+
+/// A lease lasts for at least this many heartbeats of its worker.
+const HEARTBEATS_PER_LEASE_MIN: u64 = 3;
 
 /// The expiry timer of a lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,41 +49,25 @@ impl Jobs {
         Ok(tally)
     }
 
-    /// Leases a new replica of a task. Returns its id and the task's weight.
+    /// Has `grant` lease a replica in the task's tally, and starts the timer of that lease.
     pub(crate) fn lease(
         &mut self,
         TaskKey { job: id, index }: TaskKey,
-        worker: NodeId,
-        operator: Arc<str>,
-        placement: Placement,
-        now_ms: u64,
-        outputs: &mut OutputQueue,
-    ) -> Option<(ReplicaId, Weight)> {
+        grant: impl FnOnce(&mut Tally) -> u32,
+    ) -> Option<ReplicaId> {
         let job = self.known.get_mut(&id)?;
         let is_screening = job.is_screening();
         let tally = job.tallies.get_mut(index)?;
-        let Placement { engine, formula, audit, .. } = placement;
-        let (number, expires_ms) = tally.lease(worker, operator, placement, now_ms);
+        let number = grant(tally);
         let replica = ReplicaId { job: id, index, task: tally.terms().id, number };
         if tally.vacant_seats() == 0 {
             job.vacancies.remove(index);
         }
         // The deadline of a screening bounds its leases.
         if !is_screening {
-            self.lease_ends.insert(LeaseTimer::of(&replica, expires_ms));
+            self.lease_ends.insert(LeaseTimer::of(&replica, tally.lease_expires_ms(number)?));
         }
-        outputs.push_back(Output::Lease {
-            worker,
-            replica,
-            engine,
-            formula,
-            lease_ms: tally.rules().lease_ms,
-            quorum: tally.rules().acceptance.quorum,
-            audit,
-            witness: audit.is_none() && tally.wants_witness(formula),
-            cpu_suffices: engine == Engine::Gpu && !tally.may_need_gpu(),
-        });
-        Some((replica, tally.terms().weight))
+        Some(replica)
     }
 
     /// Ends a lease. Returns the task's weight, or `None` if the task is unknown.
@@ -102,34 +89,42 @@ impl Jobs {
         Some(weight)
     }
 
-    /// Reinstates an earlier lease. Returns the task's weight.
-    pub(crate) fn resume_lease(&mut self, replica: &ReplicaId, now_ms: u64) -> Option<Weight> {
-        let task = task_of(replica);
-        let tally = self.tally_mut(task)?;
-        let expires_ms = tally.resume(replica.number, now_ms)?;
-        let weight = tally.terms().weight;
-        let is_filled = tally.vacant_seats() == 0;
-        if is_filled {
-            self.remove_vacancy(task);
-        }
-        self.lease_ends.insert(LeaseTimer::of(replica, expires_ms));
-        Some(weight)
+    /// Reinstates the lease of an interrupted replica.
+    pub(crate) fn resume_lease(&mut self, replica: &ReplicaId, now_ms: u64) {
+        self.lease(task_of(replica), |tally| {
+            tally.resume(replica.number, now_ms);
+            replica.number
+        });
     }
 
     /// Handles a lease timer. Returns the replica and its worker if the lease has expired, or `None` if it
     /// was renewed or has ended.
-    pub(crate) fn on_lease_timer(&mut self, end: LeaseTimer, now_ms: u64) -> Option<(ReplicaId, NodeId)> {
+    pub(crate) fn on_lease_timer(
+        &mut self,
+        end: LeaseTimer,
+        roster: &WorkerRoster,
+        now_ms: u64,
+    ) -> Option<(ReplicaId, NodeId)> {
         let LeaseTimer { job, index, number, .. } = end;
-        let tally = self.tally_mut(TaskKey { job, index })?;
+        let tally = self.tally(TaskKey { job, index })?;
         let replica = ReplicaId { job, index, task: tally.terms().id, number };
-        let expires_ms = tally.lease_expires_ms(number)?;
+        let worker = tally.replica(number)?.worker;
+        let detector = roster.get(&worker).and_then(|worker| worker.detector.as_ref());
+        let lease_ms_min = HEARTBEATS_PER_LEASE_MIN * detector.map_or(0, FailureDetector::heartbeat_ms);
+        let expires_ms =
+            tally.lease_expires_ms(number)? + lease_ms_min.saturating_sub(tally.rules().lease_ms);
         if expires_ms > now_ms {
-            tally.note_timer(number, expires_ms);
-            self.lease_ends.insert(LeaseTimer::of(&replica, expires_ms));
+            self.set_lease_timer(&replica, expires_ms);
             return None;
         }
-        let worker = tally.replica(number)?.worker;
-        tally.note_expired(worker);
         Some((replica, worker))
+    }
+
+    /// Sets the timer of a lease whose last timer has fired.
+    pub(crate) fn set_lease_timer(&mut self, replica: &ReplicaId, at_ms: u64) {
+        if let Some(tally) = self.tally_mut(task_of(replica)) {
+            tally.note_timer(replica.number, at_ms);
+            self.lease_ends.insert(LeaseTimer::of(replica, at_ms));
+        }
     }
 }

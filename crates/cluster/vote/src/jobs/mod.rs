@@ -1,10 +1,12 @@
 //! Stores all jobs with their tallies, leases and timers, and retains recently finished jobs for late
 //! ballots.
 //!
-//! `leases` grants and ends leases, `stragglers` finds the slow replicas that delay the end of a job, and
-//! `eviction` drops the tallies of settled tasks.
+//! `leases` grants and ends leases, `stragglers` finds the seats that need company, and `eviction` drops the tallies
+//! of settled tasks.
 
+mod durations;
 mod eviction;
+mod failing_workers;
 mod job;
 mod leases;
 mod paged_map;
@@ -16,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use ::job::policy::Policy;
 use wire::{identity::NodeId, ids::JobId};
 
+pub(crate) use durations::LONG_TASK_MS;
 use eviction::EvictionQueue;
 pub use job::Job;
 pub(crate) use job::{Growth, Search, VACANCIES_MAX};
@@ -31,8 +34,10 @@ use crate::{
 pub(crate) enum JobTimer {
     /// A lease may have expired.
     Lease(LeaseTimer),
-    /// Check whether the job's last tasks are waiting for a straggler.
-    Stragglers(JobId),
+    /// The job's running tasks are reviewed.
+    Review(JobId),
+    /// A task stops waiting for absent workers.
+    Recheck(TaskKey),
     /// The deadline for late ballots on a decided task.
     Close(TaskKey),
 }
@@ -92,6 +97,27 @@ impl Jobs {
     /// Makes a worker that has changed rescan all vacancies, because tasks that did not fit it may fit now.
     pub(crate) fn reset_scan(&mut self, worker: &NodeId) {
         self.known.values_mut().for_each(|job| job.vacancies.reset_scan(worker));
+    }
+
+    /// Notes that a worker has joined, which may succeed in jobs that all others have failed. Returns whether there are
+    /// such jobs.
+    pub(crate) fn note_newcomer(&mut self) -> bool {
+        self.known.values_mut().fold(false, |is_news, job| job.failing_workers.note_hope() | is_news)
+    }
+
+    /// Has a task evaluated at this time. An earlier time that is still to come stays.
+    pub(crate) fn recheck_at(&mut self, task: TaskKey, at_ms: u64) {
+        if let Some(tally) = self.tally_mut(task).filter(|tally| tally.recheck_ms.is_none()) {
+            tally.recheck_ms = Some(at_ms);
+            self.timers.insert((at_ms, JobTimer::Recheck(task)));
+        }
+    }
+
+    /// Ends the wait that [`Jobs::recheck_at`] has begun.
+    pub(crate) fn cancel_recheck(&mut self, task: TaskKey) {
+        if let Some(at_ms) = self.tally_mut(task).and_then(|tally| tally.recheck_ms.take()) {
+            self.timers.remove(&(at_ms, JobTimer::Recheck(task)));
+        }
     }
 
     /// Sets the number of each task's first replica. Must be called before any job is added.
@@ -266,7 +292,7 @@ mod tests {
         let mut expired = Vec::new();
         while jobs.next_timer_ms() == Some(first_ms) {
             let Some(JobTimer::Lease(end)) = jobs.take_timer() else { panic!("nothing else is due") };
-            expired.extend(jobs.on_lease_timer(end, first_ms).map(|(_, id)| id));
+            expired.extend(jobs.on_lease_timer(end, &roster, first_ms).map(|(_, id)| id));
         }
         assert_eq!(expired, [worker(1), worker(2)]);
         assert_eq!(jobs.next_timer_ms(), Some(first_ms + 5), "the first worker renewed its lease");

@@ -35,6 +35,7 @@ impl Machine {
     pub(super) fn drop_vote(&mut self, task: TaskKey) {
         self.cancel_outstanding(task);
         self.schedule.remove_task(&task);
+        self.close_failures(task);
         let Some(job) = self.jobs.get_mut(&task.job) else { return };
         let Some(tally) = job.tallies.remove(task.index) else { return };
         job.vacancies.remove(task.index);

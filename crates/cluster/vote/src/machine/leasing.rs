@@ -1,4 +1,4 @@
-//! Grants the leases that the schedule assigns, and updates a tally when one of its leases is renewed, fails
+//! Grants the leases that the schedule assigns, and updates a tally when one of its leases is renewed, expires
 //! or ends.
 
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
     jobs::{Job, LeaseTimer, task_of},
-    roster::takes_card_slot,
+    roster::{Worker, takes_card_slot},
     schedule::{Assignment, Next},
-    tally::{CountResult, IssuedReplica, Tally},
+    tally::{CountResult, Interruption, IssuedReplica, Lapse, Placement, Tally},
 };
 
 /// The maximum number of scheduling steps per input. Remaining work continues at the next wake-up.
@@ -22,6 +22,9 @@ impl Machine {
     /// Leases one replica at a time to workers with free capacity, in random order, until nothing fits.
     /// Returns `true` if the step limit was reached first.
     pub(super) fn grant_leases(&mut self, now_ms: u64) -> bool {
+        if self.is_leasing {
+            self.honour_claims();
+        }
         self.schedule.sync_capacity(&mut self.roster);
         if !self.is_leasing {
             return false;
@@ -29,7 +32,8 @@ impl Machine {
         self.schedule.begin(&self.jobs);
         for _ in 0..STEPS_MAX {
             match self.schedule.next(&mut self.jobs, &self.roster, now_ms) {
-                Next::Assign(assignment) => self.assign(assignment, now_ms),
+                Next::Assign(assignment) => self.assign(assignment),
+                Next::Recheck(task) => self.recheck(task),
                 Next::Continue => {}
                 Next::Done => {
                     self.give_up_unfillable(now_ms);
@@ -40,27 +44,83 @@ impl Machine {
         true
     }
 
-    fn assign(&mut self, assignment: Assignment, now_ms: u64) {
+    fn assign(&mut self, assignment: Assignment) {
         let Assignment { worker, task, placement, keeps_searching } = assignment;
-        let Some(operator) = self.roster.get(&worker).map(|known| Arc::clone(&known.operator)) else {
-            return;
-        };
-        let leased = self.jobs.lease(task, worker, operator, placement, now_ms, &mut self.outputs);
-        let Some((replica, weight)) = leased else { return };
-        self.begin_lease(replica, &worker, weight);
-        self.charge(&replica, Usage::Leased, now_ms);
+        self.grant(worker, task, placement);
         self.schedule.assigned(worker, task, keeps_searching, &mut self.jobs, &self.roster);
     }
 
-    /// Adds a lease that its tally has granted to the roster.
-    fn begin_lease(&mut self, replica: ReplicaId, worker: &NodeId, weight: Weight) {
-        self.roster.add_lease(worker, replica, weight);
-        let Some(tally) = self.jobs.tally(task_of(&replica)).filter(|_| weight == Weight::Heavy) else {
+    /// Evaluates a task that has waited for certain workers, if it is still open.
+    pub(super) fn recheck(&mut self, task: TaskKey) {
+        if self.jobs.tally(task).is_some_and(Tally::is_open) {
+            self.evaluate(task, self.now_ms);
+        }
+    }
+
+    /// Leases a replica to a worker, in a seat that the tally chooses.
+    pub(super) fn grant(&mut self, worker: NodeId, task: TaskKey, placement: Placement) {
+        let Some(operator) = self.roster.get(&worker).map(|known| Arc::clone(&known.operator)) else {
             return;
         };
+        let now_ms = self.now_ms;
+        self.lease_with(worker, task, |tally| tally.lease(worker, operator, placement, now_ms));
+    }
+
+    /// Has `grant` lease a replica in the task's tally, then sends the lease and charges for it.
+    pub(super) fn lease_with(
+        &mut self,
+        worker: NodeId,
+        task: TaskKey,
+        grant: impl FnOnce(&mut Tally) -> u32,
+    ) {
+        let Some(replica) = self.jobs.lease(task, grant) else { return };
+        self.send_lease(worker, replica);
+        self.begin_lease(replica, &worker);
+        self.charge(&replica, Usage::Leased, self.now_ms);
+    }
+
+    pub(super) fn send_lease(&mut self, worker: NodeId, replica: ReplicaId) {
+        let Some(job) = self.jobs.get(&replica.job) else { return };
+        let Some(tally) = job.tally(replica.index) else { return };
+        let Some(&IssuedReplica { engine, formula, audit, seat, .. }) = tally.replica(replica.number) else {
+            return;
+        };
+        let rules = tally.rules();
+        let lease_ms = rules.lease_ms;
+        let quorum = rules.acceptance.quorum;
+        let witness = audit.is_none() && tally.wants_witness(formula);
+        let cpu_suffices = engine == Engine::Gpu && !tally.may_need_gpu();
+        // A new leader abandons the questions, and addresses the tasks of a screening by itself.
+        let outlasts_leader = tally.terms().weight == Weight::Heavy
+            && tally.is_open()
+            && audit.is_none()
+            && !job.is_question()
+            && !job.is_screening();
+        let ticket_seat = (outlasts_leader && self.earns_tickets(&worker)).then_some(seat);
+        self.outputs.push_back(Output::Lease {
+            worker,
+            replica,
+            engine,
+            formula,
+            lease_ms,
+            quorum,
+            audit,
+            witness,
+            cpu_suffices,
+            ticket_seat,
+        });
+    }
+
+    /// Adds a lease that its tally has granted to the roster.
+    pub(super) fn begin_lease(&mut self, replica: ReplicaId, worker: &NodeId) {
+        let Some(tally) = self.jobs.tally(task_of(&replica)) else { return };
+        self.roster.add_lease(worker, replica, tally.terms().weight);
         let computed = tally.replica(replica.number).filter(|issued| issued.audit.is_none());
         if computed.is_some_and(|issued| takes_card_slot(tally.terms(), issued.engine)) {
             self.roster.put_on_card(worker, replica);
+        }
+        if self.config.reviews_progress {
+            self.jobs.plan_review(replica.job, self.now_ms);
         }
     }
 
@@ -78,7 +138,7 @@ impl Machine {
         self.evaluate(task_of(&replica), now_ms);
     }
 
-    /// Pauses or resumes a job. The leases that a pause cancels do not count as attempts.
+    /// Pauses or resumes a job. A worker that has room when the job is resumed gets its replica again.
     pub(super) fn set_paused(&mut self, id: JobId, is_paused: bool, now_ms: u64) -> Result<(), Rejected> {
         let job = self.jobs.get_mut(&id).ok_or(Rejected::UnknownJob(id))?;
         job.is_paused = is_paused;
@@ -87,19 +147,20 @@ impl Machine {
             return Ok(());
         }
         if !is_paused {
+            self.renew_claims(id);
             self.schedule.add(id, &self.jobs);
             return Ok(());
         }
         let mut leases = Vec::new();
-        for (index, tally) in job.tallies.iter_mut().filter(|(_, tally)| tally.is_open()) {
-            let out: Vec<_> = tally.outstanding().map(|(number, issued)| (number, issued.worker)).collect();
-            for (number, worker) in out {
-                tally.interrupt(number);
-                leases.push((ReplicaId { job: id, index, task: tally.terms().id, number }, worker));
+        for (index, tally) in job.open_tallies() {
+            for (number, issued) in tally.outstanding() {
+                leases.push((ReplicaId { job: id, index, task: tally.terms().id, number }, issued.worker));
             }
         }
         for (replica, worker) in leases {
-            self.revoke_lease(replica, worker, now_ms);
+            self.interrupt(worker, replica, Interruption::default());
+            self.outputs.push_back(Output::Cancel { worker, replica });
+            self.evaluate(task_of(&replica), now_ms);
         }
         Ok(())
     }
@@ -132,34 +193,6 @@ impl Machine {
         self.jobs.leased_tally(worker, replica)
     }
 
-    pub(super) fn replica_failed(
-        &mut self,
-        worker: NodeId,
-        replica: ReplicaId,
-        reason: String,
-        lacks_memory: bool,
-        now_ms: u64,
-    ) -> Result<(), Rejected> {
-        if self.jobs.inquiries.end_comparison(worker, replica, None) {
-            return Ok(());
-        }
-        let tally = self.leased_tally(&worker, &replica)?;
-        // The failure of a replica that was already cancelled does not count against the worker.
-        if !tally.is_outstanding(replica.number) {
-            return Ok(());
-        }
-        if lacks_memory && !tally.has_fallback {
-            // A lack of memory does not count against the task, which waits for a larger worker.
-            tally.decline(replica.number, reason);
-            self.roster.note_too_large(&worker, replica.task);
-        } else {
-            tally.fail(worker, reason);
-        }
-        self.end_lease(&replica, &worker);
-        self.evaluate(task_of(&replica), now_ms);
-        Ok(())
-    }
-
     pub(super) fn heartbeat(
         &mut self,
         worker: NodeId,
@@ -169,64 +202,21 @@ impl Machine {
         self.check_known(&worker)?;
         for (replica, permille) in in_progress {
             let Ok(tally) = self.jobs.leased_tally(&worker, replica) else { continue };
-            if tally.renew(replica.number, *permille, now_ms) {
+            let is_changed = tally.renew(replica.number, *permille, now_ms);
+            let running = tally.replica(replica.number).filter(|issued| issued.is_leased());
+            let heavy_ms =
+                running.filter(|_| tally.terms().weight == Weight::Heavy).map(|issued| issued.age_ms(now_ms));
+            if let (Some(job), Some(heavy_ms)) = (self.jobs.get_mut(&replica.job), heavy_ms) {
+                job.durations.note_running(heavy_ms);
+            }
+            if is_changed {
                 self.evaluate(task_of(replica), now_ms);
             }
             self.charge(replica, Usage::Running, now_ms);
         }
         self.on_worker_message(worker, now_ms);
-        // The first heartbeat after standby lists the replicas that the worker is still computing. Resume
-        // those whose seat is still vacant, and cancel the others.
-        if self.roster.take_inventory(&worker) {
-            let leases = self.roster.leases(&worker);
-            let mut freed: Vec<ReplicaId> = in_progress.iter().map(|(replica, _)| *replica).collect();
-            freed.retain(|replica| {
-                !leases.contains(replica) && !self.jobs.inquiries.is_comparing(worker, *replica)
-            });
-            self.resume_leases(worker, &freed, now_ms);
-        }
+        self.roster.pace(worker, now_ms, &mut self.outputs);
         Ok(())
-    }
-
-    /// Reinstates the leases of a returned worker if their seats are still vacant, and cancels the others.
-    pub(super) fn resume_leases(&mut self, worker: NodeId, resumes: &[ReplicaId], now_ms: u64) {
-        for replica in resumes {
-            let is_paused = self.jobs.get(&replica.job).is_some_and(|job| job.is_paused);
-            let is_screening = self.jobs.get(&replica.job).is_some_and(Job::is_screening);
-            let Ok(tally) = self.jobs.leased_tally(&worker, replica) else {
-                self.outputs.push_back(Output::Cancel { worker, replica: *replica });
-                continue;
-            };
-            if is_screening && tally.is_outstanding(replica.number) {
-                continue;
-            }
-            let is_quarantined = tally.replica(replica.number).is_some_and(|issued| {
-                self.roster.get(&worker).is_some_and(|known| known.is_quarantined(issued.engine))
-            });
-            if is_quarantined || is_paused || tally.vacant_seats() == 0 || !tally.may_ask(&worker) {
-                if !tally.ballots().contains_key(&worker) {
-                    tally.dismiss(replica.number);
-                    self.outputs.push_back(Output::Cancel { worker, replica: *replica });
-                }
-                continue;
-            }
-            let Some(weight) = self.jobs.resume_lease(replica, now_ms) else { continue };
-            self.begin_lease(*replica, &worker, weight);
-            self.schedule.seated(worker, task_of(replica), &self.roster);
-        }
-    }
-
-    /// Ends all leases of a worker that has left or reconnected. The worker may get the same replicas again.
-    pub(super) fn free_leases_of(&mut self, worker: NodeId, now_ms: u64) {
-        self.jobs.inquiries.release(worker);
-        for replica in self.roster.leases(&worker) {
-            let task = task_of(&replica);
-            if let Some(tally) = self.jobs.tally_mut(task) {
-                tally.interrupt(replica.number);
-            }
-            self.end_lease(&replica, &worker);
-            self.evaluate(task, now_ms);
-        }
     }
 
     /// Cancels a worker's leases on one engine. Their ballots still count if they arrive, but are not
@@ -241,19 +231,38 @@ impl Machine {
         }
     }
 
+    /// Gives company to a replica whose lease has expired. Its worker keeps the replica, and is sent the lease again in
+    /// case it has lost it.
     pub(super) fn on_lease_timer(&mut self, end: LeaseTimer, now_ms: u64) {
-        if let Some((replica, worker)) = self.jobs.on_lease_timer(end, now_ms) {
-            self.revoke_lease(replica, worker, now_ms);
+        let Some((replica, worker)) = self.jobs.on_lease_timer(end, &self.roster, now_ms) else { return };
+        let task = task_of(&replica);
+        let is_alive = self.roster.get(&worker).is_some_and(Worker::is_alive);
+        let takes_leases = self.roster.get(&worker).is_some_and(Worker::takes_leases);
+        let Some(tally) = self.jobs.tally_mut(task) else { return };
+        let is_needed = tally.decision().is_none_or(|decision| decision.rerun && !decision.held);
+        if !is_needed {
+            return self.revoke_lease(replica, worker, now_ms);
         }
+        if tally.lapse(replica.number, is_alive, now_ms) == Lapse::Failed {
+            self.outputs.push_back(Output::Cancel { worker, replica });
+            return self.fail_replica(
+                worker,
+                replica,
+                "the worker was there, but never reported on the task",
+            );
+        }
+        let expires_ms = now_ms + tally.rules().lease_ms;
+        self.jobs.set_lease_timer(&replica, expires_ms);
+        if takes_leases {
+            self.send_lease(worker, replica);
+        }
+        self.evaluate(task, now_ms);
     }
 
-    /// Cancels the job's stragglers, so that other workers take their seats.
-    pub(super) fn on_straggler_timer(&mut self, job: JobId, now_ms: u64) {
-        for (replica, worker) in self.jobs.stragglers(job, &self.roster, now_ms) {
-            if let Some(tally) = self.jobs.tally_mut(task_of(&replica)) {
-                tally.note_expired(worker);
-            }
-            self.revoke_lease(replica, worker, now_ms);
+    /// Offers the seats of the job's late and absent workers to others.
+    pub(super) fn on_review_timer(&mut self, job: JobId) {
+        for task in self.jobs.review(job, &self.roster, self.now_ms) {
+            self.recheck(task);
         }
     }
 

@@ -8,7 +8,8 @@
 //! An input is either applied in full or rejected without any change. Its consequences are computed at once:
 //! `voting` turns ballots into verdicts, `auditing` runs the audits before a verdict, `settling` does the
 //! work after it, `leasing` executes the schedule's assignments, and `presence` handles workers that join,
-//! leave or are quarantined. `faults` says when an engine is, and `units` keeps the records of cores and cards.
+//! leave or are quarantined. `returning` gives a worker its tasks back, and `failing` says whose fault a failure is.
+//! `faults` says when an engine is, and `units` keeps the records of cores and cards.
 //! `growing` adds stages to a job, `dropping` ends a search that is decided, and `screening` runs the jobs that test
 //! the workers. `objecting` settles a difference from the reference evaluator that a worker reports.
 //! `takeover` starts a new leader's machine from the committed state.
@@ -16,11 +17,13 @@
 mod auditing;
 mod charging;
 mod dropping;
+mod failing;
 mod faults;
 mod growing;
 mod leasing;
 mod objecting;
 mod presence;
+mod returning;
 mod screening;
 mod settling;
 mod takeover;
@@ -36,10 +39,16 @@ use record::{
         standings::{Standing, Standings},
     },
 };
-use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId, limits::WORKERS_MAX, status::JobProgress};
+use wire::{
+    ballot::ReplicaId,
+    identity::NodeId,
+    ids::JobId,
+    limits::WORKERS_MAX,
+    status::{JobProgress, WorkerFailures},
+};
 
 use crate::{
-    input::{Input, Output, OutputQueue, Rejected, TaskKey},
+    input::{Continuity, Input, Output, OutputQueue, Rejected, TaskKey},
     inquiry::ReceivedBallot,
     jobs::{self, Job, Jobs},
     liveness::LivenessConfig,
@@ -49,6 +58,7 @@ use crate::{
     settlement::{self, Settlement},
     waiting::{Busy, busy_with, waiting_reason},
 };
+use returning::{Departure, RollCall};
 use screening::Screenings;
 pub use takeover::{Takeover, TakeoverError};
 pub use units::UNIT_BALLOTS_PERIOD_MS;
@@ -69,8 +79,8 @@ pub struct Config {
     /// The failure detector's settings. With `None`, a worker counts as absent only when the driver reports
     /// its disconnection.
     pub liveness: Option<LivenessConfig>,
-    /// Whether the last tasks of a job are taken away from workers that are far slower than the others.
-    pub reassigns_stragglers: bool,
+    /// Whether the progress of replicas decides when their seats get company. Otherwise only silence and absence do.
+    pub reviews_progress: bool,
     /// Whether wrong answers put engines and units in quarantine.
     pub quarantines: bool,
     /// Whether every worker computes every task and the job waits for all ballots. Demonstrations use this to
@@ -85,7 +95,7 @@ impl Default for Config {
             finished_jobs_max: RECENT_JOBS_MAX,
             workers_known_max: 4 * WORKERS_MAX,
             liveness: None,
-            reassigns_stragglers: true,
+            reviews_progress: true,
             quarantines: true,
             awaits_all_workers: false,
         }
@@ -116,6 +126,7 @@ fn sender_of(input: &Input) -> Option<NodeId> {
         | Input::Heartbeat { worker, .. }
         | Input::CorrectionAcknowledged { worker, .. } => Some(*worker),
         Input::WorkerJoined { .. }
+        | Input::WorkerLeft { .. }
         | Input::WorkerLost { .. }
         | Input::JobSubmitted { .. }
         | Input::StagePlanned { .. }
@@ -168,6 +179,8 @@ pub struct Machine {
     schedule: Schedule,
     settlement: Settlement,
     screenings: Screenings,
+    /// Set while a new leader waits for its workers.
+    roll_call: Option<RollCall>,
     outputs: OutputQueue,
     /// Set to the current time when an input leaves follow-up work undone, which requests an immediate
     /// wake-up.
@@ -193,6 +206,7 @@ impl Machine {
             schedule: Schedule::new(ScheduleRng::new(seed), config.electorate_closed),
             settlement: Settlement::default(),
             screenings: Screenings::default(),
+            roll_call: None,
             outputs: VecDeque::new(),
             backlog_ms: None,
             config,
@@ -287,17 +301,22 @@ impl Machine {
                 resumes,
                 units,
                 topology,
+                continuity: Continuity { process, tickets, follows_pace },
             } => {
-                let arrival = Arrival { operator, engines, slots, capabilities, units, topology };
-                self.worker_joined(worker, arrival, now_ms);
-                self.address_worker(worker);
-                self.resume_leases(worker, &resumes, now_ms);
+                let arrival = Arrival {
+                    operator,
+                    engines,
+                    slots,
+                    capabilities,
+                    units,
+                    topology,
+                    process,
+                    follows_pace,
+                };
+                self.worker_joined(worker, arrival, &resumes, &tickets);
             }
-            Input::WorkerLost { worker } => {
-                self.roster.disconnect(&worker)?;
-                self.screenings.note_disconnection(worker, now_ms, &self.jobs);
-                self.stand_by(worker, now_ms);
-            }
+            Input::WorkerLeft { worker } => self.worker_left(worker, Departure::Orderly)?,
+            Input::WorkerLost { worker } => self.worker_left(worker, Departure::Abrupt)?,
             Input::JobSubmitted { submitted, tasks } => {
                 let job = submitted.job;
                 if self.state.job(job).is_some() {
@@ -401,7 +420,11 @@ impl Machine {
             if self.jobs.next_timer_ms() == Some(at_ms) {
                 match self.jobs.take_timer() {
                     Some(jobs::JobTimer::Lease(end)) => self.on_lease_timer(end, now_ms),
-                    Some(jobs::JobTimer::Stragglers(job)) => self.on_straggler_timer(job, now_ms),
+                    Some(jobs::JobTimer::Review(job)) => self.on_review_timer(job),
+                    Some(jobs::JobTimer::Recheck(task)) => {
+                        self.jobs.cancel_recheck(task);
+                        self.recheck(task);
+                    }
                     Some(jobs::JobTimer::Close(task)) => self.on_close_timer(task),
                     None => break,
                 }
@@ -417,15 +440,19 @@ impl Machine {
                 match self.roster.take_timer() {
                     Some((due_ms, roster::RosterTimer::Liveness(worker))) => {
                         if self.roster.on_liveness_timer(worker, due_ms, now_ms, &mut self.outputs) {
-                            self.stand_by(worker, now_ms);
+                            self.stand_by(worker, Departure::Abrupt);
                         }
                     }
                     Some((_, roster::RosterTimer::Quarantine(worker, engine))) => {
                         self.end_quarantine(worker, engine);
                     }
+                    Some((_, roster::RosterTimer::Rest(worker))) => self.end_rest(worker),
                     None => break,
                 }
             }
+        }
+        if self.roll_call.as_ref().is_some_and(|roll_call| roll_call.ends_ms <= now_ms) {
+            self.end_roll_call();
         }
         self.write_unit_ballots();
         self.follow_up(now_ms);
@@ -438,6 +465,7 @@ impl Machine {
             self.jobs.next_eviction_ms(),
             self.screenings.next_timer_ms(),
             self.unwritten.due_ms,
+            self.roll_call.as_ref().map(|roll_call| roll_call.ends_ms),
         ];
         follow_ups.into_iter().flatten().chain(self.next_timer_ms()).min()
     }
@@ -498,6 +526,11 @@ impl Machine {
             let standing = self.standing(id).copied().unwrap_or_default();
             (*id, worker.record(&standing, open_ballots.get(id).copied().unwrap_or(0)))
         })
+    }
+
+    /// Returns `None` unless the worker fails tasks that others complete.
+    pub fn failures(&self, worker: &NodeId, now_ms: u64) -> Option<WorkerFailures> {
+        self.roster.get(worker)?.failures.status(now_ms)
     }
 
     pub fn standing(&self, worker: &NodeId) -> Option<&Standing> {

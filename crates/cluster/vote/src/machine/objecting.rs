@@ -83,8 +83,8 @@ impl Machine {
         let difference = difference.ok_or(Rejected::InvalidObjection(worker))?;
         if has_objected {
             // If the worker is right, its open objection voids the job. A liar cannot hold up more than one task.
-            tally.fail(worker, difference.to_string());
-            self.end_replica(replica, worker);
+            self.outputs.push_back(Output::Cancel { worker, replica });
+            self.fail_replica(worker, replica, &difference.to_string());
             return Ok(());
         }
         tally.exclude(worker);

@@ -30,7 +30,7 @@ use crate::{
     input::{Output, Rejected, TaskKey},
     jobs::{Job, Jobs},
     roster::Worker,
-    tally::{Placement, Tally},
+    tally::{Interruption, Placement, Tally},
 };
 
 /// An idle screening resumes when no other job has had a lease for this time.
@@ -220,19 +220,21 @@ impl Machine {
         let Some(tally) = self.jobs.tally_mut(task).filter(|tally| tally.is_open()) else { return };
         // A worker that has reconnected gets the same replica again, because it may have restarted.
         for number in tally.outstanding().map(|(number, _)| number).collect::<Vec<_>>() {
-            tally.interrupt(number);
-            tally.end_lease(number);
+            tally.interrupt(number, Interruption::default());
         }
         let placement = match place_report(tally, worker) {
-            Ok(_) if tally.vacant_seats() == 0 => return self.fail_addressed(task, UNSTABLE.to_owned()),
+            Ok(_) if !tally.may_ask(&id) => return self.fail_addressed(task, UNSTABLE.to_owned()),
             Ok(placement) => placement,
             Err(reason) => return self.fail_addressed(task, reason),
         };
         let operator = Arc::clone(&worker.operator);
-        let leased = self.jobs.lease(task, id, operator, placement, self.now_ms, &mut self.outputs);
-        let Some((replica, _)) = leased else { return };
+        let now_ms = self.now_ms;
+        let leased = self.jobs.lease(task, |tally| tally.lease(id, operator, placement, now_ms));
+        let Some(replica) = leased else { return };
         let finish = screening.is_finishing.then_some(ScreeningOrder::Finish);
-        for order in std::iter::once(screening.activity.order()).chain(finish) {
+        let activity = screening.activity.order();
+        self.send_lease(id, replica);
+        for order in std::iter::once(activity).chain(finish) {
             self.outputs.push_back(Output::Screening { worker: id, replica, order });
         }
     }

@@ -1,6 +1,7 @@
 //! Starts a leader from the committed state, after an election or a restart.
 //!
-//! Decided tasks stay decided, and all others are leased again. A decided task gets a tally only if work on
+//! Decided tasks stay decided. All others are leased again, first to the workers that show a ticket for them.
+//! A decided task gets a tally only if work on
 //! it remains: a dissenter has not acknowledged its correction, or the accepted outcome is missing. The
 //! winners are then asked for the outcome, and it is recomputed only if none of them reconnects.
 
@@ -171,6 +172,7 @@ impl Machine {
             self.end_if_done(id);
         }
         self.steer_screenings();
+        self.begin_roll_call();
         // The previous leader may have crashed between a verdict and the resulting quarantine.
         self.suspects.extend(self.state.standings().iter().map(|(worker, _)| (*worker, None)));
         self.quarantine_faulty(now_ms);

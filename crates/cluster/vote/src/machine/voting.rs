@@ -8,14 +8,19 @@ use record::{
     verdict::{AcceptedTask, TaskCertificate, Verdict},
 };
 use wire::{
-    ballot::Ballot, digest::Digest, formula::Formula, ids::JobId, message::AuditOrder, status::JobState,
+    ballot::{Ballot, ReplicaId},
+    digest::Digest,
+    formula::Formula,
+    ids::JobId,
+    message::AuditOrder,
+    status::JobState,
 };
 
 use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
     inquiry::ReceivedBallot,
-    jobs::{Growth, Job, task_of},
+    jobs::{Growth, Job, LONG_TASK_MS, task_of},
     roster::Worker,
     tally::{CastEffect, Correction, CountResult, Decision, IssuedReplica, Tally, TallyState},
 };
@@ -37,13 +42,36 @@ impl Machine {
         let unit = received.unit.filter(|unit| record.units.may_have_computed(*unit, engine, leased_ms));
 
         self.charge(&replica, Usage::Finished { compute_us: received.compute_us }, now_ms);
+        let weight = self.note_duration(&replica, received.compute_us);
         self.end_lease(&replica, &worker);
-        if self.config.reassigns_stragglers {
-            self.jobs.note_age(replica.job, age_ms, now_ms);
-        }
         self.count_ballot(ReceivedBallot { unit, ..received }, now_ms);
         self.evaluate(task_of(&replica), now_ms);
+        if let Some(weight) = weight {
+            self.note_completion(worker, replica.job, weight);
+        }
         Ok(())
+    }
+
+    /// Records how long a replica took whose first ballot has arrived. Returns the weight of its task, unless the replica
+    /// had ended already.
+    fn note_duration(&mut self, replica: &ReplicaId, compute_us: u64) -> Option<Weight> {
+        let job = self.jobs.get_mut(&replica.job)?;
+        let tally = job.tallies.get_mut(replica.index)?;
+        let weight = tally.terms().weight;
+        let is_long = tally.terms().is_long;
+        let issued = tally.replica_mut(replica.number).filter(|it| it.is_leased() || it.is_interrupted())?;
+        // The worker's own time may cover only the part after a checkpoint, so it cannot show that a task is short.
+        let claimed_ms = Some(compute_us / 1000).filter(|claimed_ms| *claimed_ms > LONG_TASK_MS);
+        issued.took_ms =
+            issued.progress.took_ms(self.now_ms).or(claimed_ms).filter(|_| issued.audit.is_none());
+        if let Some(took_ms) = issued.took_ms {
+            job.durations.note_finished(took_ms, weight == Weight::Heavy);
+            if took_ms <= LONG_TASK_MS && !is_long {
+                // Further replicas of a short task cost little, and their ballots find faulty workers.
+                tally.fill_all_seats();
+            }
+        }
+        Some(weight)
     }
 
     /// Returns the worker of a ballot, after checking the ballot against that worker and against the formula and the
@@ -84,6 +112,9 @@ impl Machine {
         let ReceivedBallot { ballot, outcome_held, compute_us, unit } = received;
         let Some(job) = self.jobs.get_mut(&task.job) else { return };
         let Some(tally) = job.tallies.get_mut(task.index) else { return };
+        if !tally.takes_ballot(replica.number) {
+            return self.outputs.push_back(Output::Cancel { worker, replica });
+        }
         let was_open = tally.is_open();
         let was_disputed = tally.was_disputed();
         let weight = tally.terms().weight;
@@ -103,9 +134,24 @@ impl Machine {
             }
             self.outputs.push_back(Output::Counted { worker, replica });
         }
+        if is_new_answer && was_open {
+            self.cancel_outrun(replica);
+        }
         if is_new_answer && !was_open {
             self.count_for_units(task, Some(worker));
             self.late_ballot(task, worker, digest, outcome_held, now_ms);
+        }
+    }
+
+    /// Ends the other replicas of a seat that has cast its ballot. Their ballots could not count.
+    fn cancel_outrun(&mut self, voted: ReplicaId) {
+        let Some(tally) = self.jobs.tally(task_of(&voted)) else { return };
+        let holder = |number| Some((ReplicaId { number, ..voted }, tally.replica(number)?.worker));
+        for (replica, worker) in
+            tally.outrun_by(voted.number).into_iter().filter_map(holder).collect::<Vec<_>>()
+        {
+            self.end_lease(&replica, &worker);
+            self.outputs.push_back(Output::Cancel { worker, replica });
         }
     }
 
@@ -135,14 +181,15 @@ impl Machine {
             | CountResult::NeedsAudit
             | CountResult::AbandonTrial(_) => {}
         }
+        let is_at_fault = self.is_at_fault(task);
         let Some(tally) = self.jobs.tally(task) else { return };
-        if tally.is_spent() || self.should_fall_back(tally) {
+        if is_at_fault {
             let verdict = tally.exhausted_verdict();
             self.exhaust(task, verdict);
             return self.end_if_done(task.job);
         }
         if tally.vacant_seats() > 0 {
-            self.schedule.pardon_if_stuck(task, &mut self.jobs, &self.roster);
+            self.schedule.admit_insiders_if_stuck(task, &mut self.jobs, &self.roster);
             self.schedule.post(task, &mut self.jobs);
         } else {
             self.jobs.remove_vacancy(task);
@@ -180,6 +227,7 @@ impl Machine {
         for worker in dissenters {
             self.settlement.add_pending(worker, task, &mut self.jobs, &mut self.roster);
         }
+        self.strike_failed_workers(task);
         self.let_finish(task, now_ms);
         self.record_verdict(task, Verdict::Accepted(accepted));
         if held {
@@ -206,6 +254,7 @@ impl Machine {
 
     /// Records and announces a verdict.
     fn record_verdict(&mut self, task: TaskKey, verdict: Verdict) {
+        self.close_failures(task);
         let TaskKey { job: id, index } = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
         let Some(tally) = job.tally(index) else { return };
@@ -249,9 +298,18 @@ impl Machine {
             self.config.electorate_closed && tally.terms().is_long_arithmetic() && !waits_for_all;
         let has_waited =
             |issued: &IssuedReplica| issued.permille() == Some(0) && issued.age_ms(now_ms) >= WAITED_MS_MIN;
+        // The further replicas of a long task are costly, so they go on only if they are expected in time.
+        let grace_ms = tally.closes_at_ms(now_ms) - now_ms;
+        let is_lean = tally.is_lean();
+        let is_in_time = |issued: &IssuedReplica| {
+            issued.progress.whole_ms().is_some() && issued.progress.left_ms(now_ms) <= grace_ms
+        };
         // Audits are always cancelled, because they yield no value.
         self.cancel_where(task, |issued| {
-            frees_workers || issued.audit.is_some() || takes_turns && has_waited(issued)
+            frees_workers
+                || issued.audit.is_some()
+                || takes_turns && has_waited(issued)
+                || is_lean && !is_in_time(issued)
         });
         let Some(job) = self.jobs.get_mut(&task.job) else { return };
         if job.tally(task.index).is_none_or(|tally| tally.outstanding().next().is_none()) {

@@ -5,6 +5,7 @@
 //! recomputes its deadline and is set again.
 
 mod cards;
+mod failures;
 mod units;
 mod worker;
 
@@ -29,9 +30,10 @@ use crate::{
     liveness::{FailureDetector, LivenessConfig},
 };
 pub(crate) use cards::takes_card_slot;
+pub(crate) use failures::FailureRecord;
 use units::NamedUnits;
 pub use worker::WorkerRecord;
-pub(crate) use worker::{Worker, smoothed};
+pub(crate) use worker::{Absence, LIGHT_PER_HEAVY, Worker, smoothed};
 
 pub(crate) const ENGINES: [Engine; 2] = [Engine::Cpu, Engine::Gpu];
 
@@ -41,6 +43,8 @@ pub(crate) enum RosterTimer {
     Liveness(NodeId),
     /// The quarantine of an engine ends.
     Quarantine(NodeId, Engine),
+    /// The rest of a worker ends.
+    Rest(NodeId),
 }
 
 #[derive(Debug)]
@@ -57,6 +61,12 @@ pub(crate) struct WorkerRoster {
     quarantine_ends: BTreeMap<(NodeId, Engine), u64>,
     /// Workers whose free capacity may have changed.
     changed: Vec<NodeId>,
+    /// The present workers that have claims.
+    claimants: BTreeSet<NodeId>,
+    /// The number of connected workers.
+    connected: usize,
+    /// The interval of heartbeats for that many workers.
+    pace_ms: u64,
 }
 
 /// What a worker brings when it connects.
@@ -67,6 +77,8 @@ pub(crate) struct Arrival {
     pub(crate) capabilities: Capabilities,
     pub(crate) units: Vec<Unit>,
     pub(crate) topology: CoreTopology,
+    pub(crate) process: Option<u64>,
+    pub(crate) follows_pace: bool,
 }
 
 impl WorkerRoster {
@@ -79,6 +91,9 @@ impl WorkerRoster {
             timers: BTreeSet::new(),
             quarantine_ends: BTreeMap::new(),
             changed: Vec::new(),
+            claimants: BTreeSet::new(),
+            connected: 0,
+            pace_ms: config.map_or(0, |config| config.heartbeat_ms()),
         }
     }
 
@@ -114,13 +129,43 @@ impl WorkerRoster {
         mem::take(&mut self.changed)
     }
 
-    /// Modifies a worker and keeps the count of electors up to date.
+    /// Modifies a worker, and keeps the counts of workers and the timer of its rest up to date.
     fn change(&mut self, id: &NodeId, change: impl FnOnce(&mut Worker)) {
         let Some(worker) = self.workers.get_mut(id) else { return };
+        let rest_before = worker.failures.rests_until_ms();
         self.electors -= u32::from(worker.is_elector());
+        self.connected -= usize::from(worker.connected);
         change(worker);
         self.electors += u32::from(worker.is_elector());
+        self.connected += usize::from(worker.connected);
+        if let Some(until_ms) = rest_before {
+            self.timers.remove(&(until_ms, RosterTimer::Rest(*id)));
+        }
+        self.timers
+            .extend(worker.failures.rests_until_ms().map(|until_ms| (until_ms, RosterTimer::Rest(*id))));
+        if worker.is_present() && !worker.claims.is_empty() {
+            self.claimants.insert(*id);
+        }
         self.changed.push(*id);
+    }
+
+    /// Modifies the record of a worker's failures. Returns `None` if the worker is unknown.
+    pub(crate) fn change_failures<T>(
+        &mut self,
+        id: &NodeId,
+        change: impl FnOnce(&mut FailureRecord) -> T,
+    ) -> Option<T> {
+        let mut result = None;
+        self.change(id, |worker| result = Some(change(&mut worker.failures)));
+        result
+    }
+
+    /// See [`FailureRecord::note_completion`].
+    pub(crate) fn note_completion(&mut self, id: &NodeId, weight: Weight) -> Vec<TaskKey> {
+        match self.workers.get_mut(id) {
+            Some(worker) if !worker.failures.is_resting() => worker.failures.note_completion(weight),
+            _ => self.change_failures(id, |record| record.note_completion(weight)).unwrap_or_default(),
+        }
     }
 
     /// If at least `known_max` workers are known, evicts the disconnected ones that have no pending
@@ -135,6 +180,11 @@ impl WorkerRoster {
     pub(crate) fn restore(&mut self, state: &State, now_ms: u64) {
         for (id, enrolment) in &state.members().workers {
             self.enrol(*id, enrolment.operator.clone(), enrolment.engines.clone());
+            if !state.members().unlisted.contains(id) {
+                self.change(id, |worker| {
+                    worker.absence = Some(Absence { since_ms: now_ms, is_orderly: true })
+                });
+            }
         }
         for (id, standing) in state.standings().iter() {
             // The time of a term begins at its date.
@@ -154,7 +204,8 @@ impl WorkerRoster {
         quarantined: QuarantinedEngines,
         now_ms: u64,
     ) {
-        let Arrival { operator, engines, slots, capabilities, units, topology } = arrival;
+        let Arrival { operator, engines, slots, capabilities, units, topology, process, follows_pace } =
+            arrival;
         self.workers.entry(id).or_insert_with(Worker::unknown);
         self.change(&id, |worker| {
             worker.introduce(operator, engines, slots);
@@ -162,7 +213,13 @@ impl WorkerRoster {
             worker.units = NamedUnits::new(units, topology);
             worker.connected = true;
             worker.liveness = Liveness::Alive;
-            worker.owes_inventory = false;
+            worker.absence = None;
+            worker.has_joined = true;
+            worker.follows_pace = follows_pace;
+            // The owner may have mended the machine.
+            if mem::replace(&mut worker.process, process) != process {
+                worker.failures.end_rest();
+            }
             worker.quarantined = quarantined;
         });
         self.unwatch(&id);
@@ -184,11 +241,15 @@ impl WorkerRoster {
         changes
     }
 
-    pub(crate) fn disconnect(&mut self, id: &NodeId) -> Result<(), Rejected> {
+    pub(crate) fn disconnect(&mut self, id: &NodeId, absence: Absence) -> Result<(), Rejected> {
         if !self.workers.contains_key(id) {
             return Err(Rejected::UnknownWorker(*id));
         }
-        self.change(id, |worker| (worker.connected, worker.liveness) = (false, Liveness::Standby));
+        self.change(id, |worker| {
+            worker.connected = false;
+            worker.liveness = Liveness::Standby;
+            worker.absence = Some(absence);
+        });
         self.unwatch(id);
         Ok(())
     }
@@ -209,8 +270,12 @@ impl WorkerRoster {
         self.timers.insert((due_ms, RosterTimer::Liveness(id)));
     }
 
-    fn set_liveness(&mut self, id: NodeId, liveness: Liveness, outputs: &mut OutputQueue) {
-        self.change(&id, |worker| worker.liveness = liveness);
+    fn set_liveness(&mut self, id: NodeId, liveness: Liveness, now_ms: u64, outputs: &mut OutputQueue) {
+        self.change(&id, |worker| {
+            worker.liveness = liveness;
+            worker.absence =
+                (liveness == Liveness::Standby).then_some(Absence { since_ms: now_ms, is_orderly: false });
+        });
         outputs.push_back(Output::LivenessChanged { worker: id, liveness });
     }
 
@@ -227,7 +292,7 @@ impl WorkerRoster {
         if before == Liveness::Alive {
             return false;
         }
-        self.set_liveness(id, Liveness::Alive, outputs);
+        self.set_liveness(id, Liveness::Alive, now_ms, outputs);
         self.set_timer(id, due_ms);
         before == Liveness::Standby
     }
@@ -269,11 +334,11 @@ impl WorkerRoster {
             Liveness::Alive if suspect_at_ms > now_ms => self.set_timer(id, suspect_at_ms),
             Liveness::Suspect if standby_at_ms > now_ms => self.set_timer(id, standby_at_ms),
             Liveness::Alive => {
-                self.set_liveness(id, Liveness::Suspect, outputs);
+                self.set_liveness(id, Liveness::Suspect, now_ms, outputs);
                 self.set_timer(id, standby_at_ms.max(now_ms + 1));
             }
             Liveness::Suspect => {
-                self.set_liveness(id, Liveness::Standby, outputs);
+                self.set_liveness(id, Liveness::Standby, now_ms, outputs);
                 return true;
             }
             Liveness::Standby => {}
@@ -281,16 +346,51 @@ impl WorkerRoster {
         false
     }
 
-    /// Notes that an absent worker's next heartbeat will list the replicas that it is still computing.
-    pub(crate) fn expect_inventory(&mut self, id: &NodeId) {
-        if let Some(worker) = self.workers.get_mut(id) {
-            worker.owes_inventory = true;
-        }
+    /// Asks a worker whose heartbeat has just arrived for the interval that suits the size of the cluster.
+    pub(crate) fn pace(&mut self, id: NodeId, now_ms: u64, outputs: &mut OutputQueue) {
+        let Some(config) = self.liveness else { return };
+        self.pace_ms = config.pace_ms(self.connected, self.pace_ms);
+        let heartbeat_ms = self.pace_ms;
+        let Some(worker) = self.workers.get_mut(&id).filter(|worker| worker.follows_pace) else { return };
+        let Some(detector) =
+            worker.detector.as_mut().filter(|detector| detector.heartbeat_ms() != heartbeat_ms)
+        else {
+            return;
+        };
+        *detector = FailureDetector::new(config.at_pace(heartbeat_ms), now_ms);
+        let due_ms = detector.suspect_at_ms();
+        self.set_timer(id, due_ms);
+        outputs.push_back(Output::Pace { worker: id, heartbeat_ms });
     }
 
-    /// Returns whether [`WorkerRoster::expect_inventory`] has flagged the worker, and clears the flag.
-    pub(crate) fn take_inventory(&mut self, id: &NodeId) -> bool {
-        self.workers.get_mut(id).is_some_and(|worker| mem::take(&mut worker.owes_inventory))
+    /// Lets a worker get an interrupted replica again.
+    pub(crate) fn add_claim(&mut self, id: &NodeId, replica: ReplicaId) {
+        self.change(id, |worker| {
+            worker.claims.insert(replica);
+        });
+    }
+
+    pub(crate) fn claims(&self, id: &NodeId) -> Vec<ReplicaId> {
+        self.workers.get(id).into_iter().flat_map(|worker| &worker.claims).copied().collect()
+    }
+
+    /// Removes and returns the claims of the workers that are back. A worker that is catching up keeps its claims.
+    pub(crate) fn take_due_claims(&mut self) -> Vec<(NodeId, BTreeSet<ReplicaId>)> {
+        let mut due = Vec::new();
+        self.claimants.retain(|id| {
+            let Some(worker) = self.workers.get_mut(id).filter(|worker| worker.is_alive()) else {
+                return false;
+            };
+            if worker.catching_up.is_empty() {
+                due.push((*id, mem::take(&mut worker.claims)));
+            }
+            !worker.claims.is_empty()
+        });
+        due
+    }
+
+    pub(crate) fn forfeits_mut(&mut self, id: &NodeId) -> Option<&mut Vec<TaskKey>> {
+        self.workers.get_mut(id).map(|worker| &mut worker.forfeits)
     }
 
     pub(crate) fn add_lease(&mut self, id: &NodeId, replica: ReplicaId, weight: Weight) {
@@ -417,6 +517,8 @@ mod tests {
             capabilities: Capabilities::default(),
             units: Vec::new(),
             topology: CoreTopology::default(),
+            process: None,
+            follows_pace: false,
         };
         roster.join(WORKER, arrival, QuarantinedEngines::default(), 0);
         roster

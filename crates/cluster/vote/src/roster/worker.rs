@@ -10,11 +10,11 @@ use wire::{
     message::EngineIntroduction, status::Liveness,
 };
 
-use super::{cards::CardSlots, units::NamedUnits};
+use super::{cards::CardSlots, failures::FailureRecord, units::NamedUnits};
 use crate::{input::TaskKey, liveness::FailureDetector};
 
 /// The maximum number of light leases per slot. One heavy lease fills a slot.
-const LIGHT_PER_HEAVY: u32 = 64;
+pub(crate) const LIGHT_PER_HEAVY: u32 = 64;
 /// Each slot gets enough light leases for this much work, at the pace of the worker's recent ballots.
 const LIGHT_AHEAD_US: u64 = 2_000_000;
 /// The minimum number of light leases per slot, so that one task runs while the next is in transit. A worker
@@ -41,8 +41,17 @@ fn devices(engines: Vec<EngineIntroduction>) -> Vec<(Engine, Arc<str>)> {
     engines.into_iter().map(|introduced| (introduced.engine, introduced.device.into())).collect()
 }
 
+/// The time since which a worker is disconnected or on standby.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Absence {
+    pub(crate) since_ms: u64,
+    /// Whether the worker has said goodbye.
+    pub(crate) is_orderly: bool,
+}
+
 /// A worker, connected or not.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Worker {
     pub(crate) operator: Arc<str>,
     /// Each engine with its device.
@@ -55,8 +64,19 @@ pub(crate) struct Worker {
     pub(crate) detector: Option<FailureDetector>,
     /// The deadline of the liveness timer.
     pub(crate) liveness_timer_ms: Option<u64>,
-    /// Whether the worker was on standby and has not yet reported which replicas it is still computing.
-    pub(crate) owes_inventory: bool,
+    /// `None` while the worker is present.
+    pub(crate) absence: Option<Absence>,
+    /// Whether the worker has connected to this leader.
+    pub(crate) has_joined: bool,
+    /// The number of the worker's process, if it names one.
+    pub(crate) process: Option<u64>,
+    /// Whether the worker can be asked for rarer heartbeats.
+    pub(super) follows_pace: bool,
+    /// The interrupted replicas that the worker gets again when it is back.
+    pub(super) claims: BTreeSet<ReplicaId>,
+    /// The tasks in which the worker has given up a seat with a ticket. Some may be closed by now.
+    pub(super) forfeits: Vec<TaskKey>,
+    pub(crate) failures: FailureRecord,
     /// Tasks whose correction was resent and is not acknowledged yet. The worker gets no new leases until
     /// this set is empty.
     pub(crate) catching_up: BTreeSet<TaskKey>,
@@ -115,7 +135,13 @@ impl Worker {
             units: NamedUnits::default(),
             detector: None,
             liveness_timer_ms: None,
-            owes_inventory: false,
+            absence: Some(Absence { since_ms: 0, is_orderly: true }),
+            has_joined: false,
+            process: None,
+            follows_pace: false,
+            claims: BTreeSet::new(),
+            forfeits: Vec::new(),
+            failures: FailureRecord::default(),
             catching_up: BTreeSet::new(),
             leases: BTreeSet::new(),
             too_large: BTreeSet::new(),
@@ -174,10 +200,13 @@ impl Worker {
         self.engines.iter().filter(|(engine, _)| !self.is_quarantined(*engine))
     }
 
-    /// Returns whether the worker can vote: it is alive, is not draining, and has an engine outside
-    /// quarantine.
+    /// Returns whether the worker can vote: it is alive, is neither draining nor resting, and has an engine
+    /// outside quarantine.
     pub(crate) fn is_elector(&self) -> bool {
-        self.is_alive() && !self.is_draining && self.usable_engines().next().is_some()
+        self.is_alive()
+            && !self.is_draining
+            && !self.failures.is_resting()
+            && self.usable_engines().next().is_some()
     }
 
     /// Returns whether the worker may get new leases: it is an elector and has acknowledged the corrections

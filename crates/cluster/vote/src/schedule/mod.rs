@@ -4,12 +4,6 @@
 //! offered to the workers that found nothing ([`pools`]). The cost of an input therefore depends on its
 //! effects, not on the number of workers or open tasks. The next worker is chosen at random, and takes a task
 //! from the first job in the [`fair_queue`].
-//!
-//! A worker whose lease expired is asked again (a *pardon*) only when no other worker is left. An expired
-//! lease shows that the worker was slow or cut off, or that the coordinator's clock jumped. It does not show
-//! that the worker is useless. Without pardons, one clock jump could leave a small cluster with tasks that no
-//! worker may compute. The number of pardons is bounded, so a task with only silent workers eventually waits
-//! instead of retrying.
 
 mod fair_queue;
 mod pools;
@@ -29,7 +23,7 @@ use crate::{
     jobs::{Job, Jobs, Search, VACANCIES_MAX},
     rng::ScheduleRng,
     roster::{Worker, WorkerRoster},
-    tally::{Placement, Tally},
+    tally::Placement,
 };
 use fair_queue::{FairQueue, QueuePath};
 use pools::{PoolMask, WorkerPools};
@@ -67,6 +61,8 @@ pub(crate) struct Assignment {
 pub(crate) enum Next {
     /// The caller must lease this seat and then call [`Schedule::assigned`].
     Assign(Assignment),
+    /// The caller must evaluate this task, because the last worker that could take it may be gone.
+    Recheck(TaskKey),
     /// No assignment in this step, but more steps remain.
     Continue,
     /// No task fits any worker.
@@ -85,11 +81,11 @@ pub(crate) struct Schedule {
     pools: WorkerPools,
     /// Pending offers to idle workers.
     offers: VecDeque<Offer>,
-    /// Tasks with a vacancy that may need a pardon for an expired lease, or that await an auditor that did
-    /// not compute the outcome.
-    lapsed: BTreeSet<TaskKey>,
+    /// Tasks that wait for one of a few workers: one that has not failed them, or an auditor that did not compute the
+    /// outcome.
+    watched: BTreeSet<TaskKey>,
     /// The progress of rechecking those tasks after a worker has left.
-    lapsed_scan: TaskScan,
+    watched_scan: TaskScan,
     /// In a closed electorate, the tasks whose vacancies may have become impossible to fill.
     maybe_unfillable: BTreeSet<TaskKey>,
     /// Whether no more workers can join.
@@ -106,8 +102,8 @@ impl Schedule {
             full: BTreeSet::new(),
             pools: WorkerPools::default(),
             offers: VecDeque::new(),
-            lapsed: BTreeSet::new(),
-            lapsed_scan: TaskScan::default(),
+            watched: BTreeSet::new(),
+            watched_scan: TaskScan::default(),
             maybe_unfillable: BTreeSet::new(),
             is_closed,
             rng,
@@ -177,7 +173,7 @@ impl Schedule {
 
     /// Drops the state of a settled task.
     pub(crate) fn remove_task(&mut self, task: &TaskKey) {
-        self.lapsed.remove(task);
+        self.watched.remove(task);
     }
 
     /// Regroups the workers whose free capacity may have changed.
@@ -220,9 +216,9 @@ impl Schedule {
 
     /// Runs one scheduling step, which handles one worker or one task.
     pub(crate) fn next(&mut self, jobs: &mut Jobs, roster: &WorkerRoster, now_ms: u64) -> Next {
-        if let Some(task) = self.lapsed_scan.next(&self.lapsed) {
-            self.pardon_if_stuck(task, jobs, roster);
-            return Next::Continue;
+        if let Some(task) = self.watched_scan.next(&self.watched) {
+            self.watched.remove(&task);
+            return Next::Recheck(task);
         }
         if let Some(offer) = self.offers.front().copied() {
             return self.make_offer(offer, jobs, roster, now_ms).map_or(Next::Continue, Next::Assign);
@@ -395,7 +391,7 @@ impl Schedule {
         jobs: &Jobs,
         roster: &WorkerRoster,
     ) -> Option<Assignment> {
-        let tally = jobs.tally(task)?;
+        let tally = jobs.get(&task.job).filter(|job| !job.failing_workers.bars(&id))?.tally(task.index)?;
         let Some(worker) = roster.get(&id) else {
             self.pools.remove(&id);
             return None;
@@ -437,48 +433,29 @@ impl Schedule {
         if keeps_searching && roster.get(&id).is_some_and(Worker::has_any_capacity) {
             self.pools.mark_searching(id);
         }
-        if !self.lapsed.is_empty() || jobs.tally(task).is_some_and(Tally::may_pardon) {
-            // This may have been the last eligible worker. The other seats must not stay vacant until it
-            // answers.
-            self.pardon_if_stuck(task, jobs, roster);
-        }
+        // This may have been the last eligible auditor. The other seats must not stay vacant until it answers.
+        self.admit_insiders_if_stuck(task, jobs, roster);
     }
 
-    /// Widens the candidates for a vacancy that no live worker may take. Workers that computed the outcome on
-    /// trial may then audit it, and workers whose leases expired may try again.
-    pub(crate) fn pardon_if_stuck(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &WorkerRoster) {
-        let Some(tally) = jobs.tally_mut(task) else {
-            self.lapsed.remove(&task);
-            return;
-        };
-        let waited = tally.waits_for_outsiders();
-        if waited {
-            dispatch::admit_insiders(tally, roster);
-        }
-        let is_waiting = tally.waits_for_outsiders();
-        let mut pardoned = waited && !is_waiting;
-        while tally.may_pardon() {
-            let mut asked = roster.iter().filter(|(_, worker)| worker.is_alive());
-            if asked.any(|(id, worker)| dispatch::place(tally, id, worker).is_ok()) {
-                break;
-            }
-            tally.pardon();
-            pardoned = true;
-        }
-        if is_waiting || tally.may_pardon() {
-            self.lapsed.insert(task);
-        } else {
-            self.lapsed.remove(&task);
-        }
-        if pardoned && jobs.has_vacancy(task) {
+    /// Lets the workers that computed the outcome on trial audit it, if no other live worker may.
+    pub(crate) fn admit_insiders_if_stuck(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &WorkerRoster) {
+        let Some(tally) = jobs.tally_mut(task).filter(|tally| tally.waits_for_outsiders()) else { return };
+        dispatch::admit_insiders(tally, roster);
+        if tally.waits_for_outsiders() {
+            self.watch(task);
+        } else if jobs.has_vacancy(task) {
             self.post(task, jobs);
         }
     }
 
-    /// Schedules a recheck of the tasks that may need a pardon. A worker that left or fell silent may have
-    /// been their last candidate.
-    pub(crate) fn recheck_lapsed(&mut self) {
-        self.lapsed_scan.begin();
+    /// Has a task evaluated again when a worker leaves, falls silent or changes its standing.
+    pub(crate) fn watch(&mut self, task: TaskKey) {
+        self.watched.insert(task);
+    }
+
+    /// Schedules that evaluation for all watched tasks.
+    pub(crate) fn recheck_watched(&mut self) {
+        self.watched_scan.begin();
     }
 
     /// In a closed electorate, returns the tasks with a vacancy that no known worker can take. Whether a
@@ -504,27 +481,27 @@ mod tests {
     use super::*;
     use crate::{
         fixtures::{self, JOB, worker},
-        input::OutputQueue,
+        tally::Tally,
     };
 
     /// Runs the schedule until no task fits any worker. Returns the task index and the worker of each
     /// assignment.
     fn seat(schedule: &mut Schedule, jobs: &mut Jobs, roster: &mut WorkerRoster) -> Vec<(u64, NodeId)> {
         let mut seated = Vec::new();
-        let mut outputs = OutputQueue::new();
         schedule.sync_capacity(roster);
         schedule.begin(jobs);
         loop {
             match schedule.next(jobs, roster, 0) {
                 Next::Assign(Assignment { worker: id, task, placement, keeps_searching }) => {
                     let operator = Arc::clone(&roster.get(&id).unwrap().operator);
-                    let (replica, weight) =
-                        jobs.lease(task, id, operator, placement, 0, &mut outputs).unwrap();
+                    let weight = jobs.tally(task).unwrap().terms().weight;
+                    let grant = |tally: &mut Tally| tally.lease(id, operator, placement, 0);
+                    let replica = jobs.lease(task, grant).unwrap();
                     roster.add_lease(&id, replica, weight);
                     schedule.assigned(id, task, keeps_searching, jobs, roster);
                     seated.push((task.index, id));
                 }
-                Next::Continue => {}
+                Next::Continue | Next::Recheck(_) => {}
                 Next::Done => return seated,
             }
         }
@@ -569,7 +546,7 @@ mod tests {
             .unwrap();
         let task = jobs.tally(TaskKey { job: JOB, index: 0 }).unwrap().terms().id;
         let replica = wire::ballot::ReplicaId { job: JOB, index: 0, task, number };
-        jobs.tally_mut(TaskKey { job: JOB, index: 0 }).unwrap().note_expired(lost);
+        jobs.tally_mut(TaskKey { job: JOB, index: 0 }).unwrap().exclude(lost);
         let weight = jobs.end_lease(&replica).unwrap();
         roster.end_lease(&lost, &replica, weight);
         schedule.post(TaskKey { job: JOB, index: 0 }, &mut jobs);

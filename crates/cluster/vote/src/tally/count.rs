@@ -52,9 +52,8 @@ impl Tally {
 
     /// Returns how many more ballots may arrive, and how many of these are for seats that are still vacant.
     pub(super) fn remaining(&self) -> (u32, u32) {
-        let outstanding = self.outstanding_count();
-        let remaining = self.seats.saturating_sub(self.cast_count()).max(outstanding);
-        (remaining, remaining - outstanding)
+        let remaining = self.seats.saturating_sub(self.cast_count()).max(self.running_seats());
+        (remaining, remaining.saturating_sub(self.awaited_seats()))
     }
 
     #[must_use]
@@ -93,16 +92,26 @@ impl Tally {
     }
 
     /// Returns the largest number of distinct values that any axis lacks, counting the digest's ballots and
-    /// the outstanding leases.
+    /// the awaited replicas.
     fn missing_spread(&self, digest: Option<&Digest>) -> u32 {
         let missing = |(axis, needed): &(Axis, u32)| {
             let ballots = digest.into_iter().flat_map(|digest| self.ballots_for(digest));
             let mut values: BTreeSet<String> =
                 ballots.map(|cast| axis.value_in(&cast.ballot.ballot().domain)).collect();
-            values.extend(self.outstanding().map(|(_, issued)| issued.value_on(*axis)));
+            values.extend(self.awaited().map(|issued| issued.value_on(*axis)));
             needed.saturating_sub(u32::try_from(values.len()).unwrap_or(u32::MAX))
         };
         self.rules.acceptance.spread.iter().map(missing).max().unwrap_or(0)
+    }
+
+    /// [`Tally::missing_spread`] for the digest with the most votes.
+    pub(super) fn leading_spread_missing(&self) -> u32 {
+        let leading = self.digests().into_iter().max_by_key(|(_, agreeing)| *agreeing);
+        self.missing_spread(leading.map(|(digest, _)| digest).as_ref())
+    }
+
+    fn awaited(&self) -> impl Iterator<Item = &IssuedReplica> {
+        self.issued.iter().filter(|issued| issued.is_awaited())
     }
 
     /// Returns whether the replicas under way decide the task if they agree, so that its vacant seats need no worker.
@@ -114,7 +123,7 @@ impl Tally {
         is_advancing
             && !self.was_disputed()
             && self.trials.is_none()
-            && self.cast_count() + self.outstanding_count() >= self.rules.acceptance.needed(0, vacant)
+            && self.cast_count() + self.awaited_seats() >= self.rules.acceptance.needed(0, vacant)
             && self.missing_spread(digest.as_ref()) == 0
     }
 
@@ -154,32 +163,23 @@ impl Tally {
         others.difference(&values).cloned().collect()
     }
 
-    /// The values on an axis among the leading digest's ballots and the outstanding leases. The next replica
+    /// The values on an axis among the leading digest's ballots and the awaited replicas. The next replica
     /// should add a different one.
     pub(crate) fn values_on(&self, axis: Axis) -> Vec<String> {
         let leading = self.leading_ballots();
         let cast = leading.into_iter().map(|cast| axis.value_in(&cast.ballot.ballot().domain));
-        cast.chain(self.outstanding().map(|(_, issued)| issued.value_on(axis))).collect()
+        cast.chain(self.awaited().map(|issued| issued.value_on(axis))).collect()
     }
 
-    /// Returns whether any ballot or outstanding lease has this value on this axis.
+    /// Returns whether any ballot, lease or awaited replica has this value on this axis.
     pub(crate) fn has_value_on(&self, axis: Axis, value: &str) -> bool {
         self.ballots.values().any(|cast| axis.is_shared(&axis.value_in(&cast.ballot.ballot().domain), value))
-            || self.outstanding().any(|(_, issued)| match axis {
-                Axis::Operator => *issued.operator == *value,
-                Axis::Device => axis.is_shared(&issued.device, value),
-                Axis::Engine | Axis::Formula => issued.value_on(axis) == value,
+            || self.issued.iter().filter(|issued| issued.is_leased() || issued.is_awaited()).any(|issued| {
+                match axis {
+                    Axis::Operator => *issued.operator == *value,
+                    Axis::Device => axis.is_shared(&issued.device, value),
+                    Axis::Engine | Axis::Formula => issued.value_on(axis) == value,
+                }
             })
-    }
-}
-
-impl IssuedReplica {
-    pub(crate) fn value_on(&self, axis: Axis) -> String {
-        match axis {
-            Axis::Operator => self.operator.to_string(),
-            Axis::Engine => self.engine.to_string(),
-            Axis::Formula => self.formula.to_string(),
-            Axis::Device => self.device.to_string(),
-        }
     }
 }

@@ -79,29 +79,16 @@ impl Tally {
             }),
             ended @ (Verdict::Undecided | Verdict::Failed(_)) => TallyState::Exhausted(ended.clone()),
         };
+        let rules =
+            TallyRules { acceptance: AcceptanceRule { quorum: record.quorum, ..rules.acceptance }, ..rules };
         let mut tally = Self {
-            terms,
             trials,
             seats: u32::try_from(ballots.len()).unwrap_or(u32::MAX),
-            rules: TallyRules {
-                acceptance: AcceptanceRule { quorum: record.quorum, ..rules.acceptance },
-                ..rules
-            },
-            issued: Vec::new(),
             ballots,
             equivocations: equivocations.collect(),
-            excluded: BTreeSet::new(),
-            expired: BTreeMap::new(),
-            pardoned: 0,
-            failures: Vec::new(),
-            too_large: None,
-            has_fallback: false,
-            closes_ms: None,
-            is_closed: false,
             disputed: record.disputed,
-            permille: 0,
-            opened_ms: record.opened_ms,
             state,
+            ..Self::new(terms, rules, record.opened_ms)
         };
         for CountedBallot { ballot, compute_us } in late {
             tally.cast(AuthenticBallot::assume_authentic(ballot), false, compute_us);

@@ -6,30 +6,33 @@
 
 mod count;
 mod entry;
+mod failures;
 mod leases;
+mod progress;
+mod replica;
+mod seats;
 mod support;
 mod trials;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::{rule::AcceptanceRule, verdict::Verdict};
 use wire::{
     ballot::{AuthenticBallot, SignedBallot},
     digest::Digest,
-    domain::Engine,
     formula::Formula,
     identity::NodeId,
-    message::AuditOrder,
     unit::Unit,
 };
 
 use crate::input::TaskTerms;
 
 pub use count::CountResult;
-use leases::LEASES_PER_WORKER_MAX;
+pub(crate) use failures::Failure;
+use failures::Failures;
+pub(crate) use leases::Lapse;
+pub(crate) use replica::{Interruption, WorkerLoss};
+pub use replica::{IssuedReplica, Placement};
 use trials::AuditState;
 pub(crate) use trials::AuditTrial;
 
@@ -38,69 +41,18 @@ const GRACE_DIVISOR: u64 = 10;
 /// The minimum wait for late ballots.
 const GRACE_MS_MIN: u64 = 1000;
 
-/// The maximum number of expired leases that are pardoned per worker and task. A lease is pardoned only when
-/// no other worker is eligible.
-const PARDONS_MAX: u32 = 8;
-
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TallyRules {
     /// What a digest needs to win.
     pub acceptance: AcceptanceRule,
     /// The initial number of seats.
     pub seats: u32,
+    /// The maximum number of seats, and of workers that compute at once.
     pub seats_max: u32,
     /// How long a lease lasts without a heartbeat.
     pub lease_ms: u64,
     /// The number of the first replica. It changes after a restart, so that numbers are not reused.
     pub first_number: u32,
-}
-
-/// A replica that has been leased at least once.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct IssuedReplica {
-    pub worker: NodeId,
-    pub operator: Arc<str>,
-    pub engine: Engine,
-    pub device: Arc<str>,
-    pub formula: Formula,
-    /// The outcome to audit, if this replica is an audit.
-    pub audit: Option<AuditOrder>,
-    lease: Option<ActiveLease>,
-    leased_ms: u64,
-    /// The worker time that the job's submitter has been charged for this lease so far.
-    pub(crate) charged_us: u64,
-    /// Whether the worker may get this replica again: its lease ended through a disconnection and no
-    /// cancellation was sent, or the job was paused, or the worker lacked memory.
-    interrupted: bool,
-    /// Whether the worker had too little memory. Such a replica does not count as an attempt.
-    declined: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct ActiveLease {
-    expires_ms: u64,
-    /// The deadline of the expiry timer. A renewal does not move it.
-    timer_ms: u64,
-    renewals: u32,
-    /// The number of renewals since the worker last reported progress.
-    idle_renewals: u32,
-    permille: u16,
-}
-
-impl ActiveLease {
-    fn until(expires_ms: u64) -> Self {
-        Self { expires_ms, timer_ms: expires_ms, renewals: 0, idle_renewals: 0, permille: 0 }
-    }
-}
-
-/// How a worker would compute a replica.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Placement {
-    pub engine: Engine,
-    pub device: Arc<str>,
-    pub formula: Formula,
-    /// The outcome to audit, if the replica is an audit.
-    pub audit: Option<AuditOrder>,
 }
 
 /// A counted ballot.
@@ -170,23 +122,28 @@ pub enum CastEffect {
 
 /// The vote on one task.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Tally {
     terms: TaskTerms,
     rules: TallyRules,
     seats: u32,
+    /// How many seats have had a replica. It is kept only until `shares_seats`.
+    seats_used: u32,
+    /// Whether a seat may have had several replicas.
+    shares_seats: bool,
+    /// Whether the tally fills only the seats that its leading answer needs.
+    is_lean: bool,
     issued: Vec<IssuedReplica>,
     ballots: BTreeMap<NodeId, CastBallot>,
     equivocations: BTreeMap<NodeId, [SignedBallot; 2]>,
     excluded: BTreeSet<NodeId>,
-    /// How many leases each worker has let expire.
-    expired: BTreeMap<NodeId, u32>,
-    /// How many expired leases per worker are pardoned.
-    pardoned: u32,
-    failures: Vec<String>,
+    failures: Failures,
     /// The most recent reason that a worker gave for declining the task for lack of memory.
     too_large: Option<String>,
     /// Whether the job has another way if the task cannot be computed. A lack of memory then counts as a failure.
     pub(crate) has_fallback: bool,
+    /// When the task stops waiting for absent workers, if all present ones have failed it.
+    pub(crate) recheck_ms: Option<u64>,
     /// The deadline for late ballots, once it is set.
     pub(crate) closes_ms: Option<u64>,
     /// Whether the tally has stopped waiting for late ballots.
@@ -208,16 +165,18 @@ impl Tally {
             terms,
             trials: rule.map(|rule| Box::new(AuditState::new(rule))),
             seats: rules.seats,
+            seats_used: 0,
+            shares_seats: false,
+            is_lean: false,
             rules,
             issued: Vec::new(),
             ballots: BTreeMap::new(),
             equivocations: BTreeMap::new(),
             excluded: BTreeSet::new(),
-            expired: BTreeMap::new(),
-            pardoned: 0,
-            failures: Vec::new(),
+            failures: Failures::default(),
             too_large: None,
             has_fallback: false,
+            recheck_ms: None,
             closes_ms: None,
             is_closed: false,
             disputed: false,
@@ -225,6 +184,11 @@ impl Tally {
             opened_ms: now_ms,
             state: TallyState::Collecting,
         }
+    }
+
+    /// Makes a new tally begin with the replicas of a quorum. Audits have rules of their own.
+    pub(crate) fn make_lean(&mut self) {
+        self.is_lean = self.trials.is_none();
     }
 
     pub fn terms(&self) -> &TaskTerms {
@@ -260,11 +224,6 @@ impl Tally {
     /// Every replica that was ever leased, in the order of their numbers.
     pub fn issued(&self) -> &[IssuedReplica] {
         &self.issued
-    }
-
-    /// The reasons that workers gave for failing the task.
-    pub fn failures(&self) -> &[String] {
-        &self.failures
     }
 
     /// Returns `None` unless a digest has won.
@@ -316,17 +275,6 @@ impl Tally {
         matches!(self.state, TallyState::Collecting | TallyState::Disputed)
     }
 
-    /// The replicas under lease, with their numbers.
-    pub fn outstanding(&self) -> impl Iterator<Item = (u32, &IssuedReplica)> {
-        (self.rules.first_number..).zip(&self.issued).filter(|(_, issued)| issued.lease.is_some())
-    }
-
-    /// The number of outstanding replicas, excluding audits.
-    fn outstanding_count(&self) -> u32 {
-        let computing = self.outstanding().filter(|(_, issued)| issued.audit.is_none());
-        u32::try_from(computing.count()).unwrap_or(u32::MAX)
-    }
-
     /// Names the unit that computed a worker's counted ballot.
     pub(crate) fn name_unit(&mut self, worker: &NodeId, unit: Unit) {
         if let Some(cast) = self.ballots.get_mut(worker) {
@@ -338,38 +286,10 @@ impl Tally {
         u32::try_from(self.ballots.len()).unwrap_or(u32::MAX)
     }
 
-    /// The number of seats with neither a ballot nor a lease. After the verdict, the number of further
-    /// replicas to lease for recomputing the outcome.
-    pub fn vacant_seats(&self) -> u32 {
-        let audit = self.trial().filter(|_| self.is_open()).map(|trial| trial.order);
-        if self.attempts_at(audit) >= self.attempts_max() {
-            return 0;
-        }
-        match &self.state {
-            TallyState::Collecting | TallyState::Disputed => {
-                if let Some(trial) = self.trial() {
-                    return self.vacant_audits(trial);
-                }
-                self.seats.saturating_sub(self.cast_count() + self.awaited_count())
-            }
-            TallyState::Decided(decision) if decision.rerun && !decision.held => {
-                // A quorum of workers includes an honest one, so the others cannot block the outcome by never
-                // answering.
-                self.rules.acceptance.quorum.saturating_sub(self.outstanding_count())
-            }
-            TallyState::Decided(_) | TallyState::Reconciled(_) | TallyState::Exhausted(_) => 0,
-        }
-    }
-
     /// Returns whether this worker is eligible for a seat. A worker is ineligible if it has voted, holds a
-    /// lease, has failed this task, has more expired leases than are pardoned, or has used up its leases on
-    /// this task.
+    /// lease, or has failed this task.
     pub fn may_ask(&self, worker: &NodeId) -> bool {
-        !self.ballots.contains_key(worker)
-            && !self.excluded.contains(worker)
-            && self.expired.get(worker).is_none_or(|times| *times <= self.pardoned)
-            && !self.outstanding().any(|(_, issued)| issued.worker == *worker)
-            && (self.leases_of(worker, None) < LEASES_PER_WORKER_MAX || self.has_interrupted(worker))
+        !self.ballots.contains_key(worker) && self.may_lease_to(worker)
     }
 
     /// The formulas that may be assigned. If one worker computes alone, only auditable formulas qualify.
@@ -392,13 +312,6 @@ impl Tally {
         ended_ms.saturating_add((took_ms / GRACE_DIVISOR).max(GRACE_MS_MIN))
     }
 
-    /// Records why a worker failed the task, and excludes the worker from it.
-    pub(crate) fn fail(&mut self, worker: NodeId, reason: String) {
-        if self.excluded.insert(worker) && self.failures.len() < 16 {
-            self.failures.push(reason);
-        }
-    }
-
     /// Returns whether a worker may object under its lease of this replica. It may do so once, in place of a ballot.
     pub(crate) fn may_object(&self, worker: &NodeId, number: u32) -> bool {
         let has_answered = |issued: &IssuedReplica| match issued.audit {
@@ -411,20 +324,6 @@ impl Tally {
     /// Gives a worker no further lease of this task.
     pub(crate) fn exclude(&mut self, worker: NodeId) {
         self.excluded.insert(worker);
-    }
-
-    /// Records that a worker has too little memory. This counts neither as a failure nor as an attempt.
-    pub(crate) fn decline(&mut self, number: u32, reason: String) {
-        self.too_large = Some(reason);
-        if let Some(issued) = self.replica_mut(number) {
-            issued.declined = true;
-            issued.interrupted = true;
-        }
-    }
-
-    /// The most recent reason that a worker gave for declining the task for lack of memory.
-    pub(crate) fn too_large(&self) -> Option<&str> {
-        self.too_large.as_deref()
     }
 
     /// Counts a ballot. The caller has checked that the replica was leased to its worker.
@@ -472,38 +371,5 @@ impl Tally {
             self.state = TallyState::Disputed;
         }
         CastEffect::Counted
-    }
-
-    pub(crate) fn grow(&mut self, more: u32) {
-        self.seats = self.seats.max(self.cast_count() + self.outstanding_count()) + more;
-    }
-
-    /// Abandons the vacant seats when no worker can take them. Returns whether there were any.
-    pub(crate) fn give_up_vacant_seats(&mut self) -> bool {
-        let filled = self.cast_count() + self.outstanding_count();
-        let had_vacancies = self.seats > filled;
-        self.seats = filled;
-        had_vacancies
-    }
-
-    /// The verdict when no digest has won and no eligible worker is left.
-    pub(crate) fn exhausted_verdict(&self) -> Verdict {
-        match (self.ballots.is_empty(), self.failures.last().or(self.too_large.as_ref())) {
-            (true, Some(reason)) => Verdict::Failed(reason.clone()),
-            (true, None) => Verdict::Failed("no worker answered".to_owned()),
-            (false, _) => Verdict::Undecided,
-        }
-    }
-
-    /// Returns whether the task has used up its attempts without a verdict, or enough workers have failed it.
-    pub(crate) fn is_spent(&self) -> bool {
-        // An audited task has one seat, but one failure proves nothing. Require as many failures as a vote
-        // would need ballots.
-        let votes = self.rules.seats.max(self.rules.acceptance.quorum).min(16) as usize;
-        let all_failed = self.ballots.is_empty() && self.failures.len() >= votes;
-        self.is_open()
-            && self.outstanding().next().is_none()
-            && self.trial().is_none()
-            && (self.attempts_at(None) >= self.attempts_max() || all_failed)
     }
 }

@@ -19,7 +19,7 @@ use wire::{
     message::AuditOrder,
 };
 
-use super::{CastBallot, CastEffect, CountResult, IssuedReplica, LEASES_PER_WORKER_MAX, Tally};
+use super::{CastBallot, CastEffect, CountResult, IssuedReplica, Tally};
 
 /// The maximum number of requests for a prover's evidence on one connection. The first request may have hit a
 /// dying connection.
@@ -288,24 +288,12 @@ impl Tally {
         }
     }
 
-    /// The trial's outstanding audits, excluding stalled ones.
+    /// The trial's outstanding audits, excluding silent and stalled ones.
     pub(crate) fn awaited_audits(&self, trial: &AuditTrial) -> impl Iterator<Item = &IssuedReplica> {
         let order = trial.order;
         let issued = self.outstanding().map(|(_, issued)| issued);
-        issued.filter(move |issued| issued.audit == Some(order) && !issued.is_stalled())
-    }
-
-    /// The number of outstanding computations that the tally waits for. If workers compute one after another,
-    /// stalled ones are excluded.
-    pub(super) fn awaited_count(&self) -> u32 {
-        let computing = self.outstanding().filter(|(_, issued)| issued.audit.is_none());
-        let idle = computing.filter(|(_, issued)| issued.is_stalled()).count();
-        let outstanding = self.outstanding_count();
-        let all_are_awaited = || self.audit_tally().is_none_or(|audit_tally| audit_tally.needs_majority());
-        if idle == 0 || all_are_awaited() {
-            return outstanding;
-        }
-        outstanding.saturating_sub(u32::try_from(idle).unwrap_or(u32::MAX))
+        issued
+            .filter(move |issued| issued.audit == Some(order) && issued.is_awaited() && !issued.is_stalled())
     }
 
     /// Returns how many of the trial's audits are counted and how many are awaited.
@@ -322,7 +310,7 @@ impl Tally {
 
     /// The number of vacant auditor seats.
     pub(super) fn vacant_audits(&self, trial: &AuditTrial) -> u32 {
-        if !trial.is_ready {
+        if !trial.is_ready || self.is_trial_spent(trial.order) {
             return 0;
         }
         let (counted, outstanding) = self.audits_of_trial(trial);
@@ -342,11 +330,7 @@ impl Tally {
         *worker != order.prover
             && (with_insiders || !computed_it)
             && !has_audited
-            && !self.outstanding().any(|(_, issued)| issued.worker == *worker)
-            && !self.excluded.contains(worker)
-            && self.expired.get(worker).is_none_or(|times| *times <= self.pardoned)
-            && (self.leases_of(worker, Some(trial.order)) < LEASES_PER_WORKER_MAX
-                || self.has_interrupted(worker))
+            && self.may_lease_to(worker)
     }
 
     /// Returns whether the prover or an auditor of the trial has this value on this axis.
@@ -377,7 +361,7 @@ impl Tally {
             trials.current.as_ref().filter(|trial| !audit_tally.is_disqualified(&trial.order.prover))
         {
             let (counted, outstanding) = self.audits_of_trial(trial);
-            let is_spent = self.attempts_at(Some(trial.order)) >= self.attempts_max();
+            let is_spent = self.is_trial_spent(trial.order);
             return if !trial.is_ready || outstanding > 0 || (counted < trial.seats && !is_spent) {
                 CountResult::Open
             } else if trial.seats < self.rules.seats_max && !is_spent {
@@ -395,7 +379,7 @@ impl Tally {
             return CountResult::StartTrial(order);
         }
         // No prover is left to try, so another worker must compute the task.
-        let seats = self.seats.max(self.cast_count() + self.awaited_count());
+        let seats = self.seats.max(self.cast_count() + self.awaited_seats());
         if seats > self.cast_count() {
             CountResult::Open
         } else if seats < self.rules.seats_max {

@@ -54,6 +54,7 @@ fn with_cards(named: u16, in_service: usize) -> Machine {
         resumes: Vec::new(),
         units: (0..named).map(Unit::Gpu).collect(),
         topology: CoreTopology::default(),
+        continuity: vote::Continuity::default(),
     };
     machine.handle(joined, 0).expect("a new worker");
     machine

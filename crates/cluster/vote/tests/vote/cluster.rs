@@ -204,7 +204,7 @@ impl VoteCluster {
         let liveness = detector_config;
         // Most tests are about expiring leases. Only `pace` tests the reassignment of stragglers.
         let config =
-            Config { electorate_closed: closed, liveness, reassigns_stragglers: false, ..Config::default() };
+            Config { electorate_closed: closed, liveness, reviews_progress: false, ..Config::default() };
         Self {
             machine: Machine::new(config, [seed.to_le_bytes()[0]; 32]),
             workers: Vec::new(),
@@ -287,6 +287,7 @@ impl VoteCluster {
             resumes,
             units: worker.hardware.units.clone(),
             topology: worker.hardware.topology.clone(),
+            continuity: vote::Continuity::default(),
         };
         let worker = self.worker(id);
         let operator = worker.operator.clone();
@@ -307,7 +308,7 @@ impl VoteCluster {
         self.queue.clear();
         let electorate_closed = self.closed;
         let liveness = self.liveness;
-        let config = Config { electorate_closed, liveness, reassigns_stragglers: false, ..Config::default() };
+        let config = Config { electorate_closed, liveness, reviews_progress: false, ..Config::default() };
         self.machine = Machine::new(config, [self.seed.to_le_bytes()[1]; 32]);
         let tasks = self.cluster_tasks();
         self.machine.take_over(takeover(&self.records, holds, |_| Box::new(tasks.clone())), self.now_ms);
@@ -546,6 +547,7 @@ impl VoteCluster {
                     self.liveness_changes.push((self.now_ms, worker, liveness));
                 }
                 Output::Counted { .. }
+                | Output::Pace { .. }
                 | Output::Screening { .. }
                 | Output::Quarantine { .. }
                 | Output::Readmit { .. } => {}

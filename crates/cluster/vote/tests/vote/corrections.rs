@@ -5,10 +5,7 @@ use job::policy::Policy;
 use record::verdict::Verdict;
 use wire::status::JobState;
 
-use crate::{
-    cluster::{FakeBehaviour, JOB, VoteCluster, lie, truth},
-    leases::leased_twice,
-};
+use crate::cluster::{FakeBehaviour, JOB, VoteCluster, lie, truth};
 
 #[test]
 fn a_dissenter_is_corrected_and_the_job_is_reconciled() {
@@ -52,12 +49,13 @@ fn a_winner_that_was_away_at_the_verdict_gives_the_outcome_when_it_comes_back() 
     let right = cluster.add("b", FakeBehaviour::Honest);
     let slow = cluster.add("c", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
-    let [(replica, formula), _] = leased_twice(&mut cluster, slow);
-    let ballot = cluster.ballot(slow, replica, formula, truth(0));
-    cluster.cast(ballot).expect("its first replica counts");
-    assert!(cluster.verdicts.is_empty(), "its second lease may still bring another ballot");
+    cluster.run_until_idle();
+    let (_, replica, formula) =
+        *cluster.leases.iter().find(|(worker, ..)| *worker == slow).expect("it was asked");
     cluster.disconnect(right);
     cluster.disconnect(slow);
+    let ballot = cluster.ballot(slow, replica, formula, truth(0));
+    cluster.cast(ballot).expect("a ballot that was on its way counts");
     assert_eq!(
         cluster.verdicts[&0],
         Verdict::Accepted(truth(0)),

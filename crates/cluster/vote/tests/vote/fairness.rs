@@ -97,6 +97,7 @@ impl FairnessCluster {
                 resumes: Vec::new(),
                 units: Vec::new(),
                 topology: CoreTopology::default(),
+                continuity: vote::Continuity::default(),
             });
         }
         cluster

@@ -47,6 +47,7 @@ fn disconnected_workers_are_evicted_when_too_many_are_known() {
             resumes: Vec::new(),
             units: Vec::new(),
             topology: CoreTopology::default(),
+            continuity: vote::Continuity::default(),
         };
         machine.handle(joined, 0).expect("joining is always possible");
         machine.handle(Input::WorkerLost { worker }, 0).expect("it had joined");

@@ -3,7 +3,7 @@
 use job::{answers::Version, policy::Policy};
 use record::verdict::Verdict;
 use vote::{Input, tally::TallyState};
-use wire::{ballot::ReplicaId, formula::Formula, identity::NodeId, status::JobState};
+use wire::{ballot::ReplicaId, domain::Engine, formula::Formula, identity::NodeId, status::JobState};
 
 use crate::cluster::{FakeBehaviour, JOB, VoteCluster, lie, truth};
 
@@ -20,61 +20,65 @@ fn an_expired_lease_is_given_to_another_worker() {
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
+/// Makes the coordinator's clock jump, so that all leases expire at once.
+fn expire_leases(cluster: &mut VoteCluster) {
+    cluster.now_ms += 2 * Policy::default().lease_ms;
+    cluster.machine.handle_timeout(cluster.now_ms);
+    let worker = cluster.workers[0].key.node_id();
+    cluster.handle(Input::Heartbeat { worker, in_progress: Vec::new() }).expect("the heartbeat is valid");
+}
+
 #[test]
-fn expired_leases_are_pardoned_when_no_other_worker_is_left() {
+fn an_expired_lease_is_sent_again_until_its_worker_has_failed_the_task() {
     let mut cluster = VoteCluster::new(false, 1);
-    let ids: Vec<_> = ["a", "b", "c"].map(|operator| cluster.add(operator, FakeBehaviour::Silent)).to_vec();
+    for operator in ["a", "b", "c"] {
+        cluster.add(operator, FakeBehaviour::Silent);
+    }
     cluster.submit(Policy::default(), 1);
     for jumps in 1..=7 {
-        // The coordinator's clock jumps, so all leases expire at once.
-        cluster.now_ms += 2 * Policy::default().lease_ms;
-        cluster.machine.handle_timeout(cluster.now_ms);
-        cluster
-            .handle(Input::Heartbeat { worker: ids[0], in_progress: Vec::new() })
-            .expect("the heartbeat is valid");
+        expire_leases(&mut cluster);
         assert_eq!(cluster.leases.len(), 3 * (jumps + 1), "each is asked once more");
     }
-    cluster.now_ms += 2 * Policy::default().lease_ms;
-    cluster.machine.handle_timeout(cluster.now_ms);
-    cluster
-        .handle(Input::Heartbeat { worker: ids[0], in_progress: Vec::new() })
-        .expect("the heartbeat is valid");
-    assert_eq!(cluster.leases.len(), 24, "the number of attempts is bounded");
-    let waiting = cluster.machine.progress(JOB).and_then(|progress| progress.waiting);
-    assert_eq!(
-        waiting.as_deref(),
-        Some("task 0 waits for 3 more workers: each answers once, and all 3 here have been asked")
+    assert!(
+        cluster.cancelled.is_empty()
+            && cluster.leases.iter().all(|lease| cluster.leases[..3].contains(lease))
     );
+    expire_leases(&mut cluster);
+    assert_eq!(cluster.leases.len(), 24, "the number of attempts is bounded");
+    let reason = "the worker was there, but never reported on the task".to_owned();
+    assert_eq!(cluster.verdicts[&0], Verdict::Failed(reason));
 }
 
 #[test]
-fn expired_leases_are_pardoned_once_the_last_other_worker_is_seated() {
+fn the_workers_of_expired_leases_keep_them_beside_their_company() {
     let mut cluster = VoteCluster::new(false, 1);
-    let ids = ["a", "b", "c", "d"].map(|operator| cluster.add(operator, FakeBehaviour::Silent));
+    for operator in ["a", "b", "c", "d"] {
+        cluster.add(operator, FakeBehaviour::Silent);
+    }
     cluster.submit(Policy::default(), 1);
     assert_eq!(cluster.leases.len(), 3);
-    cluster.now_ms += 2 * Policy::default().lease_ms;
-    cluster.machine.handle_timeout(cluster.now_ms);
-    // The fourth worker is asked now, and may never answer.
-    for _ in 0..2 {
-        cluster
-            .handle(Input::Heartbeat { worker: ids[0], in_progress: Vec::new() })
-            .expect("the heartbeat is valid");
+    expire_leases(&mut cluster);
+    assert_eq!(cluster.leases.len(), 7, "the fourth worker is asked, and the first three again");
+    for (worker, replica, formula) in cluster.leases[..2].to_vec() {
+        let ballot = cluster.ballot(worker, replica, formula, truth(0));
+        cluster.cast(ballot).expect("the lease is out");
     }
-    assert_eq!(cluster.leases.len(), 6, "two of the first three are asked again beside it");
+    assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
-fn a_worker_whose_lease_expired_is_asked_again_when_the_others_have_left() {
+fn a_worker_whose_lease_expired_decides_the_task_when_the_others_have_left() {
     let mut cluster = VoteCluster::new(false, 1);
     let slow = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
     let other = cluster.add("b", FakeBehaviour::Silent);
-    cluster.now_ms += 2 * Policy::default().lease_ms;
-    cluster.machine.handle_timeout(cluster.now_ms);
+    cluster.worker(slow).behaviour = FakeBehaviour::Honest;
+    expire_leases(&mut cluster);
     cluster.disconnect(other);
     let asked: Vec<_> = cluster.leases.iter().map(|(worker, ..)| *worker).collect();
-    assert_eq!(asked, [slow, other, slow]);
+    assert_eq!(asked, [slow, slow, other]);
+    cluster.run();
+    assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
@@ -94,26 +98,29 @@ fn a_flapping_worker_does_not_use_up_the_attempts_of_a_task() {
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
-/// Lets the lease of `slow` expire, so that it is pardoned and asked again. Returns both of its leases.
-pub(super) fn leased_twice(cluster: &mut VoteCluster, slow: NodeId) -> [(ReplicaId, Formula); 2] {
+/// Has `worker` return with another engine, so that it gives up its replica and gets another. Returns both leases.
+fn leased_twice(cluster: &mut VoteCluster, worker: NodeId) -> [(ReplicaId, Formula); 2] {
     cluster.run_until_idle();
-    let wake_ms = cluster.machine.next_timeout_ms().expect("its lease is out");
-    cluster.pass_ms(wake_ms - cluster.now_ms);
-    let leases = cluster.leases.iter().filter(|(worker, ..)| *worker == slow);
-    let leases: Vec<_> = leases.map(|(_, replica, formula)| (*replica, *formula)).collect();
-    leases.try_into().expect("it was asked twice")
+    let leases = |cluster: &VoteCluster| {
+        let own = cluster.leases.iter().filter(|(leased, ..)| *leased == worker);
+        own.map(|(_, replica, formula)| (*replica, *formula)).collect::<Vec<_>>()
+    };
+    cluster.disconnect(worker);
+    cluster.worker(worker).engine = Engine::Gpu;
+    cluster.join(worker);
+    leases(cluster).try_into().expect("it was asked twice")
 }
 
 #[test]
-fn failing_a_cancelled_lease_does_not_cost_a_worker_its_vote() {
+fn failing_a_lease_that_has_ended_does_not_cost_a_worker_its_vote() {
     let mut cluster = VoteCluster::new(false, 1);
     cluster.add("a", FakeBehaviour::Honest);
     let slow = cluster.add("b", FakeBehaviour::Silent);
     cluster.submit(Policy { replicas: 2, ..Policy::default() }, 1);
-    let [(cancelled, _), (replica, formula)] = leased_twice(&mut cluster, slow);
+    let [(ended, _), (replica, formula)] = leased_twice(&mut cluster, slow);
     let reason = "it was cancelled".to_owned();
     cluster
-        .handle(Input::ReplicaFailed { worker: slow, replica: cancelled, reason, lacks_memory: false })
+        .handle(Input::ReplicaFailed { worker: slow, replica: ended, reason, lacks_memory: false })
         .expect("the replica was leased");
     cluster.disconnect(slow);
     cluster.join(slow);
@@ -164,14 +171,8 @@ fn a_worker_that_was_leased_a_task_twice_votes_once() {
     let returning = cluster.add("a", FakeBehaviour::Silent);
     cluster.add("b", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
-    cluster.now_ms += 2 * Policy::default().lease_ms;
-    cluster.machine.handle_timeout(cluster.now_ms);
-    cluster
-        .handle(Input::Heartbeat { worker: returning, in_progress: Vec::new() })
-        .expect("the heartbeat is valid");
-    let leased: Vec<_> = cluster.leases.iter().filter(|(worker, ..)| *worker == returning).copied().collect();
-    assert_eq!(leased.len(), 2, "its first lease expired and it was asked again");
-    for (liar, (_, replica, formula)) in (1..).zip(leased) {
+    let [given_up, current] = leased_twice(&mut cluster, returning);
+    for (liar, (replica, formula)) in (1..).zip([current, given_up]) {
         let ballot = cluster.ballot(returning, replica, formula, lie(0, liar));
         cluster.cast(ballot).expect("each replica was leased to it");
     }
@@ -182,19 +183,23 @@ fn a_worker_that_was_leased_a_task_twice_votes_once() {
 }
 
 #[test]
-fn a_returning_worker_keeps_its_lease_unless_the_seat_was_reassigned() {
+fn a_returning_worker_keeps_its_lease_until_its_seat_has_cast_a_ballot() {
     let mut cluster = VoteCluster::new(false, 1);
     let returning = cluster.add("a", FakeBehaviour::Silent);
-    cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
-    let (_, replica, _) = cluster.leases[0];
+    cluster.add("z", FakeBehaviour::Silent);
+    cluster.submit(Policy { replicas: 2, ..Policy::default() }, 1);
+    let (_, replica, _) =
+        *cluster.leases.iter().find(|(worker, ..)| *worker == returning).expect("it was asked");
     cluster.disconnect(returning);
     cluster.join_with(returning, vec![replica]);
-    assert_eq!(cluster.leases.len(), 1, "the same lease is resumed");
+    assert_eq!(cluster.leases.len(), 2, "the same lease is resumed");
     assert!(cluster.cancelled.is_empty());
     cluster.disconnect(returning);
-    cluster.add("b", FakeBehaviour::Silent);
-    assert_eq!(cluster.leases.len(), 2);
+    cluster.add("b", FakeBehaviour::Honest);
+    assert_eq!(cluster.leases.len(), 3);
     cluster.join_with(returning, vec![replica]);
+    assert!(cluster.cancelled.is_empty(), "it goes on beside its company");
+    cluster.run_until_idle();
     assert_eq!(cluster.cancelled, vec![replica]);
 }
 

@@ -1,5 +1,4 @@
-//! Tests how many leases fast and slow workers get, and how the last tasks of a job are taken from
-//! stragglers.
+//! Tests how many leases fast and slow workers get, and how the last tasks of a job get past stragglers.
 
 use std::collections::BTreeMap;
 
@@ -43,6 +42,9 @@ impl Tasks for LongArithmeticTasks {
     fn terms(&self, index: u64) -> TaskTerms {
         TaskTerms { weight: Weight::Heavy, ..LightTasks(2).terms(index) }
     }
+    fn wants_all_replicas(&self) -> bool {
+        true
+    }
 }
 
 /// A machine with its workers' keys and their current leases.
@@ -72,6 +74,7 @@ impl PaceCluster {
             resumes: Vec::new(),
             units: Vec::new(),
             topology: CoreTopology::default(),
+            continuity: vote::Continuity::default(),
         };
         self.handle(joined, 0);
     }
@@ -171,7 +174,7 @@ fn the_last_tasks_of_a_job_do_not_wait_for_a_slow_worker_where_an_idle_one_can_t
     cluster.wait_until(600);
     assert_eq!(cluster.decided(), 20 - waiting, "no replica is a straggler yet");
     cluster.wait_until(2_000);
-    assert!(cluster.cancelled.iter().any(|(worker, _)| slow.contains(worker)), "late leases have ended");
+    assert!(fast.iter().any(|worker| cluster.held(*worker) > 0), "late replicas have company");
     while fast.iter().any(|worker| cluster.held(*worker) > 0) {
         for worker in fast {
             cluster.answer(*worker, 10, 2_000);
@@ -191,10 +194,18 @@ fn a_straggler_is_found_behind_thousands_of_other_leases() {
     assert_eq!((cluster.held(large), cluster.held(slow)), (4096, 64));
     cluster.join(idle, 1);
     cluster.answer(slow, 10, 5);
-    let in_progress = cluster.held[&large].iter().map(|replica| (*replica, 900)).collect();
-    cluster.handle(Input::Heartbeat { worker: large, in_progress }, 10);
+    for (permille, now_ms) in [(500, 200), (999, 400)] {
+        let in_progress = cluster.held[&large].iter().map(|replica| (*replica, permille)).collect();
+        cluster.handle(Input::Heartbeat { worker: large, in_progress }, now_ms);
+    }
+    for (permille, now_ms) in [(1, 200), (3, 400)] {
+        let in_progress = cluster.held[&slow].iter().map(|replica| (*replica, permille)).collect();
+        cluster.handle(Input::Heartbeat { worker: slow, in_progress }, now_ms);
+    }
     cluster.wait_until(2_000);
-    assert_eq!((cluster.held(large), cluster.held(slow)), (4096, 0));
+    assert_eq!((cluster.held(large), cluster.held(slow), cluster.held(idle)), (4096, 63, 63));
+    while cluster.answer(idle, 10, 2_000) {}
+    assert_eq!(cluster.decided(), 64);
 }
 
 #[test]

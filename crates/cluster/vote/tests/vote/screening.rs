@@ -124,6 +124,7 @@ impl ScreenedFleet {
             resumes,
             units: Vec::new(),
             topology: CoreTopology::default(),
+            continuity: vote::Continuity::default(),
         });
     }
 

@@ -193,6 +193,7 @@ fn a_light_task_avoids_a_busy_gpu_unless_the_policy_needs_its_ballot() {
             resumes: Vec::new(),
             units: Vec::new(),
             topology: CoreTopology::default(),
+            continuity: vote::Continuity::default(),
         };
         machine.handle(joined, 0).expect("a new worker");
         for (number, weight) in [(1, Weight::Heavy), (2, Weight::Light)] {

@@ -22,7 +22,6 @@ const TICKET: Ticket = Ticket {
     engine: Engine::Gpu,
     formula: Formula::GaussLegendre,
     seat: u32::MAX,
-    issued_ms: u64::MAX,
 };
 
 fn key(seed: u8) -> TicketKey {

@@ -277,6 +277,7 @@ impl Planted {
                         audit,
                         witness,
                         cpu_suffices: false,
+                        ticket_seat: None,
                     };
                     self.outputs.push_back(lease);
                 }

@@ -1,0 +1,75 @@
+//! Runs small fleets with consecutive seeds, and sums their results.
+
+use driver::Decider;
+use vote::{Config, Machine};
+
+use super::{FleetCounts, FleetPlan, run_fleet_with};
+use crate::{campaign::VIOLATIONS_KEPT_MAX, invariants::Violation};
+
+#[derive(Debug, Clone, Default)]
+pub struct FleetCampaign {
+    next_seed: u64,
+    pub fleets: u64,
+    /// The counts of all fleets.
+    pub counts: FleetCounts,
+    /// The number of fleets that violated an invariant.
+    pub violated: u64,
+    /// The first few of them.
+    pub failures: Vec<FleetFailure>,
+}
+
+#[derive(Debug, Clone)]
+pub struct FleetFailure {
+    pub seed: u64,
+    pub violation: Violation,
+}
+
+impl FleetFailure {
+    /// Returns the arguments to `coordinator` that reproduce the failure.
+    #[must_use]
+    pub fn reproduced_by(&self) -> String {
+        format!("simulate --fleets 1 --seed {}", self.seed)
+    }
+}
+
+impl FleetCampaign {
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self { next_seed: seed, ..Self::default() }
+    }
+
+    /// Runs the next fleet with the real machine.
+    pub fn run_next(&mut self) {
+        self.run_next_with(&Machine::new);
+    }
+
+    /// Runs the next fleet with deciders from `make`.
+    pub fn run_next_with<D: Decider>(&mut self, make: &dyn Fn(Config, [u8; 32]) -> D) {
+        let seed = self.next_seed;
+        let report = run_fleet_with(&FleetPlan::draw(seed), make);
+        self.next_seed = seed.wrapping_add(1);
+        self.fleets += 1;
+        self.counts.add(&report.counts);
+        if let Some(violation) = report.violation {
+            self.violated += 1;
+            if self.failures.len() < VIOLATIONS_KEPT_MAX {
+                self.failures.push(FleetFailure { seed, violation });
+            }
+        }
+    }
+}
+
+impl FleetCounts {
+    fn add(&mut self, other: &Self) {
+        self.accepted += other.accepted;
+        self.unaccepted += other.unaccepted;
+        self.wrong += other.wrong;
+        self.disputes += other.disputes;
+        self.ballots += other.ballots;
+        self.leases += other.leases;
+        self.continued += other.continued;
+        self.failures += other.failures;
+        self.departures += other.departures;
+        self.elections += other.elections;
+    }
+}
