@@ -164,7 +164,7 @@ fn a_worker_is_leased_as_many_light_tasks_as_it_computes_in_two_seconds() {
 fn the_last_tasks_of_a_job_do_not_wait_for_a_slow_worker_where_an_idle_one_can_take_them() {
     let mut cluster = PaceCluster::new(5, 20);
     let workers: Vec<NodeId> = cluster.keys.keys().copied().collect();
-    let (slow, fast) = workers.split_at(2);
+    let fast = &workers[2..];
     let mut is_at_work = true;
     while is_at_work {
         is_at_work = fast.iter().filter(|worker| cluster.answer(**worker, 10, 5)).count() > 0;

@@ -85,7 +85,7 @@ fn a_resumed_job_gives_each_worker_its_task_again() {
     let mut cluster = searching(12);
     let before = tasks(&cluster);
     cluster.handle(Input::JobPaused { job: JOB, paused: true });
-    assert_eq!(cluster.busy(), []);
+    assert!(cluster.busy().is_empty());
     cluster.handle(Input::JobPaused { job: JOB, paused: false });
     assert_eq!(tasks(&cluster), before);
 }
@@ -124,7 +124,7 @@ fn a_ticket_counts_only_when_its_worker_first_joins_the_leader() {
     cluster.elect();
     cluster.start(0, Vec::new());
     cluster.start(0, vec![kept_back]);
-    assert_eq!(cluster.busy(), []);
+    assert!(cluster.busy().is_empty());
 }
 
 #[test]
