@@ -95,5 +95,6 @@ mod units;
 mod values;
 mod votes;
 mod ways_in;
+mod worker_tickets;
 mod worker_units;
 mod workload_screening;

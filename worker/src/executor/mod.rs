@@ -665,7 +665,7 @@ impl Executor {
         elapsed: Duration,
     ) -> Result<Computed, NotComputed> {
         let TracedOutcome { outcome, witness, origin } = traced;
-        let computed = self.store_outcome(outcome, OutcomeClass::of(task), work, origin, elapsed)?;
+        let computed = self.store_outcome(outcome, OutcomeClass::of(task, elapsed), work, origin, elapsed)?;
         if let Some(witness) = witness {
             let pieces = witness.into_parts().into_iter().map(Bytes::from_owner).collect();
             let stored = self.store.put_witness(computed.digest, pieces);

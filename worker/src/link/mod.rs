@@ -4,13 +4,12 @@
 //! serves blob requests, and notifies the service when it goes up or down. In a coordinator group, it
 //! connects to the leader and follows leadership changes.
 
+mod hello;
 mod known_coordinator;
 mod own_peer;
 
 use std::{sync::Arc, time::Duration};
 
-use job::{capability::SANDBOX, task::worker_capabilities};
-use screening::machine::cores;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -21,17 +20,13 @@ use transport::{
     task,
 };
 use wire::{
-    ballot::ReplicaId,
     identity::SecretKey,
     limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, PEER_QUEUE_MAX},
-    message::{CoordinatorMessage, Hello, Introduction, Welcome, WorkerIntroduction, WorkerMessage},
+    message::{CoordinatorMessage, Welcome, WorkerMessage},
 };
 
-use crate::{
-    config::{WorkerConfig, threads_available},
-    machine::memory,
-    state::store::OutcomeStore,
-};
+pub use self::hello::Resumption;
+use crate::{config::WorkerConfig, state::store::OutcomeStore};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum time that the coordinator may take to respond to a hello.
@@ -40,8 +35,8 @@ const WELCOME_TIMEOUT: Duration = Duration::from_secs(10);
 /// An event from the link to the service.
 #[derive(Debug)]
 pub enum LinkEvent {
-    /// The link is about to send a hello, and requests the list of replicas that the worker resumes.
-    Introducing(oneshot::Sender<Vec<ReplicaId>>),
+    /// The link is about to send a hello, and asks what the worker resumes.
+    Introducing(oneshot::Sender<Resumption>),
     /// The coordinator has admitted the worker.
     Up {
         /// Messages to the coordinator.
@@ -57,6 +52,11 @@ pub enum LinkEvent {
     Down,
     /// The coordinator has refused the worker permanently.
     Refused(String),
+}
+
+/// Returns the interval of heartbeats that a coordinator asks for, within the protocol's limits.
+pub(crate) fn heartbeat_interval(heartbeat_ms: u64) -> Duration {
+    Duration::from_millis(heartbeat_ms.clamp(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX))
 }
 
 /// Keeps the worker connected until `stop` is cancelled or the coordinator refuses it permanently.
@@ -317,7 +317,7 @@ async fn run_session(
     known_coordinator::record(config, ways_in.roster()).await;
     info!(coordinator = %address, %operator, "joined");
     let (outbox, messages) = mpsc::channel(PEER_QUEUE_MAX);
-    let heartbeat = Duration::from_millis(heartbeat_ms.clamp(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX));
+    let heartbeat = heartbeat_interval(heartbeat_ms);
     let up = LinkEvent::Up { outbox, connection: connection.clone(), operator, heartbeat };
     if events.send(up).await.is_err() {
         return SessionEnd::Stopped;
@@ -362,7 +362,6 @@ async fn join(
     ways_in: &WaysIn,
     events: &mpsc::Sender<LinkEvent>,
 ) -> Result<Joined, (SessionEnd, Vec<String>)> {
-    let coordinator = &config.coordinator;
     let connection_config = &config.connection;
     let without_redirect = |attempt| (attempt, Vec::new());
     let connected =
@@ -383,28 +382,12 @@ async fn join(
         }
         _ => without_redirect(SessionEnd::Failed { reason, kind: JoinFailure::Transient }),
     };
-    let (reply, resumes) = oneshot::channel();
+    let (reply, resumption) = oneshot::channel();
     if events.send(LinkEvent::Introducing(reply)).await.is_err() {
         return Err(without_redirect(SessionEnd::Stopped));
     }
-    let hello = Hello::new(
-        coordinator.credential.clone(),
-        Introduction::Worker(WorkerIntroduction {
-            units: config.units(),
-            name: config.name.clone(),
-            engines: config.engines(),
-            build: WorkerConfig::build(),
-            slots: config.slots(),
-            resumes: resumes.await.unwrap_or_default(),
-            memory_bytes: memory::available_bytes(threads_available()),
-            capabilities: worker_capabilities(config.sandboxes.is_some().then_some(&SANDBOX).as_slice()),
-            wrong_cards: config.gpus.wrong_cards(),
-            drops_caches: true,
-            continuity: wire::message::WorkerContinuity::default(),
-            topology: cores::topology().clone(),
-        }),
-    );
-    let mut stream = match connection.open_stream(&Opening::Control(hello)).await {
+    let opening = hello::opening(config, resumption.await.unwrap_or_default());
+    let mut stream = match connection.open_stream(&opening).await {
         Ok(stream) => stream,
         Err(error) => return Err(failed(error.to_string())),
     };

@@ -2,22 +2,26 @@
 //! yet counted.
 //!
 //! Computations continue while the connection is down, and their ballots are buffered. After reconnecting,
-//! the worker reports the replicas that it resumes and resends the uncounted ballots.
+//! the worker reports the replicas that it resumes, presents their tickets, and resends the uncounted ballots.
 
 mod ballot_batcher;
 mod ballot_cache;
+mod continuity;
 pub mod correction;
 mod quorums;
+mod tickets;
+mod timers;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
+    hash::{BuildHasher as _, RandomState},
     sync::Arc,
-    time::Duration,
+    time::Instant,
 };
 
 use arithmetic::control::{Control, HardwareFault, Whereabouts};
 use job::drill::DrillBehaviour;
-use tokio::{sync::mpsc, time::MissedTickBehavior};
+use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use transport::{
@@ -33,7 +37,7 @@ use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::SecretKey,
-    limits::{PEER_QUEUE_MAX, REPLICA_DETAILS_MAX, RESUMES_MAX, SLOTS_MAX, TEXT_BYTES_MAX},
+    limits::{PEER_QUEUE_MAX, REPLICA_DETAILS_MAX, SLOTS_MAX, TEXT_BYTES_MAX},
     load::ReplicaDetail,
     message::{CoordinatorMessage, EngineIntroduction, Lease, RunStderr, WorkerMessage},
     refusal::RefusalCode,
@@ -44,16 +48,20 @@ use self::{
     ballot_batcher::BallotBatcher,
     ballot_cache::{BallotCache, ComputationKey},
     quorums::Quorums,
+    tickets::Tickets,
+    timers::{Timer, Timers},
 };
 use crate::{
     config::{self, WorkerConfig},
     executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed, control_of},
     link::{self, LinkEvent},
     load::process::ProcessShare,
-    machine::{gpus::Gpus, memory},
+    machine::{gpus::Gpus, identity::MachineIdentity, memory},
     state::{
+        checkpoints::CheckpointAuthor,
         quarantine_mark::QuarantineMark,
         store::{OutcomeStore, StoreError},
+        ticket_file::{TicketFile, TicketWriter},
     },
 };
 
@@ -62,7 +70,7 @@ const RUNNING_MAX: usize = (SLOTS_MAX * LIGHT_PER_HEAVY * 2) as usize;
 /// The maximum number of replicas in one heartbeat, so that it fits in a frame.
 const HEARTBEAT_REPLICAS_MAX: usize = 512;
 
-/// A worker that sends more than this between two heartbeats is serving an outcome.
+/// A worker that sends more than this between two rounds of chores is serving an outcome.
 const IDLE_BYTES_MAX: u64 = 4096;
 
 /// Why a worker stopped.
@@ -118,7 +126,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     let link_task =
         task::spawn(link::run(config.clone(), key.clone(), Arc::clone(&store), events, stop.child_token()));
     let (corrected, corrections) = mpsc::channel(PEER_QUEUE_MAX);
-    let service = Service {
+    let mut service = Service {
         behaviour: config.behaviour(),
         engines: config.engines(),
         gpus: Arc::clone(&config.gpus),
@@ -126,7 +134,10 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         store,
         executor,
         process: ProcessShare::new(config.threads.min(config::threads_available())),
+        // The standard library seeds each hasher at random.
+        process_number: RandomState::new().hash_one(0),
         session: None,
+        timers: Timers::new(),
         domain: FailureDomain {
             operator: "".into(),
             engine: Engine::Cpu,
@@ -136,6 +147,9 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         },
         running: HashMap::new(),
         uncounted: BTreeMap::new(),
+        restored: BTreeSet::new(),
+        tickets: Tickets::default(),
+        ticket_writer: None,
         batcher: BallotBatcher::default(),
         ballot_cache: BallotCache::default(),
         is_embedded_liar,
@@ -149,8 +163,17 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         hardware_fault: None,
         drain: Drain::No,
     };
+    if config.persistent {
+        let author = CheckpointAuthor::Worker(service.key.node_id(), MachineIdentity::own());
+        let file = TicketFile::new(&config.state_dir, author);
+        let stored = file.read();
+        service.restore(stored.clone());
+        service.ticket_writer = Some(TicketWriter::start(file, stored));
+    }
     let result = service.event_loop(link_events, completions, corrections, &config.drain, &stop).await;
     stop.cancel();
+    service.stop_computing();
+    service.store_all_tickets().await;
     // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
     let _ = link_task.await;
     result
@@ -176,14 +199,22 @@ struct Service {
     store: Arc<OutcomeStore>,
     executor: Executor,
     process: ProcessShare,
+    /// Tells this start of the worker from its others.
+    process_number: u64,
     /// The session with the coordinator, while the link is up.
     session: Option<CoordinatorSession>,
+    timers: Timers,
     /// The failure domain common to all ballots, with the device of the last one. Engine and formula are set per
     /// ballot. The coordinator sends the operator before the first lease.
     domain: FailureDomain,
     running: HashMap<ReplicaId, RunningReplica>,
     /// Ballots, sent or not, that the coordinator has not yet counted.
     uncounted: BTreeMap<ReplicaId, Vec<BundleItem<Ballot>>>,
+    /// The uncounted ballots from before the worker's start that it has not cast again yet.
+    restored: BTreeSet<ReplicaId>,
+    tickets: Tickets,
+    /// `None` if this worker is not persistent.
+    ticket_writer: Option<TicketWriter>,
     /// Ballots to send at the end of this iteration of the event loop.
     batcher: BallotBatcher,
     /// Ballots for replicas that the coordinator lost in a crash.
@@ -212,7 +243,7 @@ enum Drain {
     No,
     /// The worker is finishing its leases and serving their outcomes.
     Working,
-    /// At the last heartbeat, the worker had no work and had sent `sent_bytes` in total.
+    /// At the last round of chores, the worker had no work and had sent `sent_bytes` in total.
     Idle {
         sent_bytes: u64,
     },
@@ -232,14 +263,13 @@ struct RunningReplica {
 struct CoordinatorSession {
     outbox: mpsc::Sender<WorkerMessage>,
     connection: Connection,
-    heartbeat: Duration,
     /// Whether the worker knows which of its units this coordinator has in quarantine.
     knows_quarantines: bool,
 }
 
 impl Service {
     async fn event_loop(
-        mut self,
+        &mut self,
         mut link_events: mpsc::Receiver<LinkEvent>,
         mut completions: mpsc::Receiver<Vec<Completed>>,
         mut corrections: mpsc::Receiver<(ReplicaId, Digest)>,
@@ -248,66 +278,61 @@ impl Service {
     ) -> Result<(), WorkerError> {
         let mut drain = std::pin::pin!(drain.cancelled());
         let mut gpu_changes = self.gpus.changes();
-        let mut heartbeat = tokio::time::interval(Duration::from_secs(1));
-        heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                            () = stop.cancelled() => {
-                                self.send(WorkerMessage::Goodbye).await;
-                                self.stop_computing();
-                                return Ok(());
-                            }
-                            event = link_events.recv() => match event {
-                                Some(LinkEvent::Refused(reason)) => {
-                                    self.stop_computing();
-                                    return Err(WorkerError::Refused(reason));
-                                }
-                                Some(event) => {
-                                    let came_up = matches!(event, LinkEvent::Up { .. });
-                                    self.handle_link(event).await;
-                                    if let (true, Some(session)) = (came_up, &self.session) {
-                                        heartbeat = tokio::time::interval(session.heartbeat);
-                                        heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
-                                    }
-                                    if came_up {
-                                        self.rejoin_if_gpus_changed();
-                                    }
-                                }
-                                None => return Ok(()),
-                            },
-                            Some(completed) = completions.recv() => {
-                                // Check the GPUs first, so that a ballot is sent only on a connection whose hello listed
-                                // its engine.
-                                self.rejoin_if_gpus_changed();
-                                self.complete(completed).await;
-                                while !self.batcher.is_full() && let Ok(more) = completions.try_recv() {
-                                    self.complete(more).await;
-                                }
-                                if let Some(fault) = self.hardware_fault {
-                                    // Other results may be wrong too, so unsent ballots are discarded.
-                                    self.send(WorkerMessage::Goodbye).await;
-                                    self.stop_computing();
-                                    return Err(fault.into());
-                                }
-                            }
-                            Some((replica, digest)) = corrections.recv() => {
-                                self.send(WorkerMessage::Corrected { replica, digest }).await;
-                            }
-                            Ok(()) = gpu_changes.changed() => self.rejoin_if_gpus_changed(),
-                            () = &mut drain, if self.drain == Drain::No => {
-                                self.drain = Drain::Working;
-                                if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
-                            }
-                            _ = heartbeat.tick() => {
-                                self.executor.units.enforce();
-            self.executor.scans.review(std::time::Instant::now());
-                                if self.is_drained() { stop.cancel() } else { self.send_heartbeat(Vec::new()).await }
-                            }
-                        }
+                () = stop.cancelled() => {
+                    self.send(WorkerMessage::Goodbye).await;
+                    return Ok(());
+                }
+                event = link_events.recv() => match event {
+                    Some(LinkEvent::Refused(reason)) => return Err(WorkerError::Refused(reason)),
+                    Some(event) => self.handle_link(event).await,
+                    None => return Ok(()),
+                },
+                Some(completed) = completions.recv() => {
+                    // Check the GPUs first, so that a ballot is sent only on a connection whose hello listed
+                    // its engine.
+                    self.rejoin_if_gpus_changed();
+                    self.complete(completed).await;
+                    while !self.batcher.is_full() && let Ok(more) = completions.try_recv() {
+                        self.complete(more).await;
+                    }
+                    if let Some(fault) = self.hardware_fault {
+                        // Other results may be wrong too, so unsent ballots are discarded.
+                        self.send(WorkerMessage::Goodbye).await;
+                        return Err(fault.into());
+                    }
+                }
+                Some((replica, digest)) = corrections.recv() => {
+                    self.send(WorkerMessage::Corrected { replica, digest }).await;
+                }
+                Ok(()) = gpu_changes.changed() => self.rejoin_if_gpus_changed(),
+                () = &mut drain, if self.drain == Drain::No => {
+                    self.drain = Drain::Working;
+                    if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
+                }
+                timer = self.timers.next() => match timer {
+                    Timer::Heartbeat => self.send_heartbeat(Vec::new()).await,
+                    Timer::Chores if self.is_drained() => stop.cancel(),
+                    Timer::Chores => self.do_chores(),
+                },
+            }
             self.executor.screenings.set_leases_in_progress(self.running.len());
             for message in self.batcher.take(&self.key) {
                 self.send(message).await;
             }
+        }
+    }
+
+    fn do_chores(&mut self) {
+        self.executor.units.enforce();
+        self.executor.scans.review(Instant::now());
+        self.review_tickets();
+        self.store_lasting_tickets();
+        if self.session.is_some() && self.too_large.is_some_and(|bytes| self.executor.fits_again(bytes)) {
+            info!("joining again: there is memory now for a task that was too large");
+            self.session = None;
+            self.too_large = None;
         }
     }
 
@@ -318,7 +343,7 @@ impl Service {
         self.session.is_some() && (!self.running.is_empty() || self.uncounted.values().flatten().any(is_long))
     }
 
-    /// Returns whether a draining worker has had no work and served no outcome since the last heartbeat.
+    /// Returns whether a draining worker has had no work and served no outcome since the last round of chores.
     fn is_drained(&mut self) -> bool {
         if self.drain == Drain::No {
             return false;
@@ -356,21 +381,22 @@ impl Service {
         match event {
             LinkEvent::Introducing(reply) => {
                 self.refresh_engines();
-                let resumes = self.uncounted.keys().chain(self.running_in_order().into_keys()).copied();
                 // The link may have abandoned the attempt by now.
-                let _ = reply.send(resumes.take(RESUMES_MAX).collect());
+                let _ = reply.send(self.resumption());
             }
             LinkEvent::Up { outbox, connection, operator, heartbeat } => {
                 self.executor.connect(Some(&connection));
-                self.session =
-                    Some(CoordinatorSession { outbox, connection, heartbeat, knows_quarantines: false });
+                self.session = Some(CoordinatorSession { outbox, connection, knows_quarantines: false });
+                self.timers.begin_session(heartbeat);
                 self.domain.operator = operator.into();
                 let computing =
                     self.running_in_order().into_iter().filter_map(|(id, work)| Some((work.key?, *id)));
                 let vote = self.uncounted.values().flatten().filter(|vote| vote.ballot.audit.is_none());
                 let vote = vote.map(|vote| (ballot_cache::key_of_ballot(&vote.ballot), vote.ballot.replica));
-                self.resumed = computing.chain(vote).collect();
-                self.batcher.enqueue(self.uncounted.values().flatten().cloned());
+                self.resumed = computing.chain(vote).filter(|(_, id)| !self.suspect.contains(id)).collect();
+                let cast = self.uncounted.iter().filter(|(replica, _)| !self.restored.contains(replica));
+                self.batcher.enqueue(cast.flat_map(|(_, vote)| vote).cloned());
+                self.rejoin_if_gpus_changed();
             }
             LinkEvent::Down => {
                 self.executor.connect(None);
@@ -392,6 +418,7 @@ impl Service {
             CoordinatorMessage::Counted { replicas } => {
                 for replica in &replicas {
                     self.uncounted.remove(replica);
+                    self.tickets.release(replica);
                 }
             }
             CoordinatorMessage::Correct { replica, accepted } => self.correct(replica, accepted),
@@ -400,17 +427,22 @@ impl Service {
             }
             CoordinatorMessage::Avoid { units } => self.avoid(&units.into_iter().collect()),
             CoordinatorMessage::Quarantines { mark } => self.note_quarantines(mark),
-            CoordinatorMessage::Pace { .. } => {}
+            CoordinatorMessage::Pace { heartbeat_ms } => {
+                self.timers.set_pace(link::heartbeat_interval(heartbeat_ms))
+            }
         }
     }
 
     fn note_quarantines(&mut self, mark: u64) {
         let Some(quarantine) = &mut self.quarantine else { return };
+        let mut is_new = false;
         quarantine.update(mark, || {
+            is_new = true;
             self.ballot_cache = BallotCache::default();
             self.suspect = self.running.keys().chain(self.uncounted.keys()).copied().collect();
             self.executor.drop_caches()
         });
+        if is_new { self.withdraw_restored() } else { self.cast_restored() }
     }
 
     fn avoid(&mut self, units: &BTreeSet<Unit>) {
@@ -421,6 +453,7 @@ impl Service {
     }
 
     fn cancel(&mut self, replica: &ReplicaId) {
+        self.tickets.release(replica);
         if let Some(running) = self.running.remove(replica) {
             running.control.cancel();
             debug!(task = %replica.task, number = replica.number, "stopped: the replica was cancelled");
@@ -441,10 +474,12 @@ impl Service {
             // A coordinator names the units in quarantine before its first lease, so this one has none.
             self.avoid(&BTreeSet::new());
         }
+        self.cast_restored();
         let mut to_compute = Vec::with_capacity(leases.len());
         for lease in leases {
             let replica = lease.replica;
             if let Some(reason) = self.refusal(&lease) {
+                self.tickets.release(&replica);
                 self.send(WorkerMessage::Failed { replica, reason, code: Some(RefusalCode::Other) }).await;
                 continue;
             }
@@ -452,10 +487,24 @@ impl Service {
             let is_computation = lease.audit.is_none() && lease.compare_at.is_none();
             let key = is_computation.then(|| ballot_cache::key_of_lease(&lease));
             if key.is_some() {
+                self.hold_ticket(&lease);
+                if let Some(vote) = self.uncounted.get(&replica) {
+                    // The coordinator has repeated the lease, so it may lack the ballot.
+                    self.batcher.enqueue(vote.iter().cloned());
+                    continue;
+                }
+            }
+            if self.running.contains_key(&replica) {
+                debug!(task = %replica.task, number = replica.number, "leased again: the running computation continues");
+                continue;
+            }
+            if key.is_some() {
                 if ballot_cache::keys_that_serve(&lease).any(|key| self.reassign(&lease, &key)) {
                     continue;
                 }
-                if let Some(vote) = self.ballot_cache.take(&lease) {
+                if let Some(vote) = self.ballot_cache.take(&lease)
+                    && (!lease.witness || self.store.has_witness(&vote.ballot.digest))
+                {
                     self.cast_cached(vote);
                     continue;
                 }
@@ -463,21 +512,25 @@ impl Service {
             let control = control_of(&self.behaviour);
             let running =
                 RunningReplica { control: control.clone(), witness: lease.witness, key, started_as: replica };
-            if self.running.insert(replica, running).is_none() {
-                debug!(task = %replica.task, number = replica.number, formula = %lease.formula, "leased");
-                to_compute.push((lease, control));
-            }
+            self.running.insert(replica, running);
+            debug!(task = %replica.task, number = replica.number, formula = %lease.formula, "leased");
+            to_compute.push((lease, control));
+        }
+        if self.tickets.is_overfull() {
+            self.review_tickets();
         }
         self.executor.screenings.set_leases_in_progress(self.running.len());
         self.executor.start(to_compute, &self.engines, &connection);
     }
 
-    /// Reassigns a running computation to the new `lease`, and returns whether it did. A restarted
-    /// coordinator has lost its leases, and leases the same work again before it cancels the old replicas. If
+    /// Reassigns a running computation to the new `lease`, and returns whether it did. A new leader
+    /// leases the same work again under a new number, before it cancels the old replicas. If
     /// the computation has already finished, its ballot moves to the cache for reuse.
     fn reassign(&mut self, lease: &Lease, key: &ComputationKey) -> bool {
         let replica = lease.replica;
-        let serves = |earlier: &ReplicaId| earlier.task == replica.task && !self.suspect.contains(earlier);
+        let serves = |earlier: &ReplicaId| {
+            *earlier != replica && earlier.task == replica.task && !self.suspect.contains(earlier)
+        };
         let Some(earlier) = self.resumed.remove(key).filter(serves) else {
             return false;
         };
@@ -603,7 +656,8 @@ impl Service {
     }
 
     /// Reports that this worker cannot run a replica.
-    async fn fail(&self, replica: ReplicaId, code: RefusalCode, mut reason: String) {
+    async fn fail(&mut self, replica: ReplicaId, code: RefusalCode, mut reason: String) {
+        self.tickets.release(&replica);
         reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
         warn!(task = %replica.task, %reason, "cannot run a replica");
         self.send(WorkerMessage::Failed { replica, reason, code: Some(code) }).await;
@@ -653,11 +707,6 @@ impl Service {
     async fn send_heartbeat(&mut self, mut stderr: Vec<RunStderr>) {
         if self.behaviour.is_silent {
             return;
-        }
-        if self.session.is_some() && self.too_large.is_some_and(|bytes| self.executor.fits_again(bytes)) {
-            info!("joining again: there is memory now for a task that was too large");
-            self.session = None;
-            self.too_large = None;
         }
         let computing = self
             .running_in_order()

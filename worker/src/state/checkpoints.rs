@@ -55,7 +55,7 @@ pub enum CheckpointAuthor {
 
 impl CheckpointAuthor {
     /// Returns the extension of its directories.
-    fn extension(self) -> String {
+    pub(super) fn extension(self) -> String {
         match self {
             Self::Worker(key, machine) => {
                 blake3::keyed_hash(&key.0, &machine.lasting.to_le_bytes()).to_hex()[..16].to_owned()

@@ -1,7 +1,9 @@
-//! Holds what a worker keeps in its state directory: the outcomes that it voted for, checkpoints, and its last quarantine.
+//! Holds what a worker keeps in its state directory: the outcomes that it voted for, checkpoints, tickets, and its
+//! last quarantine.
 
 pub mod checkpoints;
 mod history;
 pub mod long_outcome;
 pub(crate) mod quarantine_mark;
 pub mod store;
+pub(crate) mod ticket_file;

@@ -25,6 +25,11 @@ impl QuarantineMark {
         Self { known: fs::read_to_string(&path).unwrap_or_default(), caches: code + shaders, path }
     }
 
+    /// Returns a text that changes at each quarantine.
+    pub(crate) fn known(&self) -> &str {
+        &self.known
+    }
+
     /// Calls `drop_caches` if the coordinator's `mark` tells of a new quarantine. After a failure, the next start of the
     /// worker tries again.
     pub(crate) fn update(&mut self, mark: u64, drop_caches: impl FnOnce() -> io::Result<()>) {

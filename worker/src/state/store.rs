@@ -12,7 +12,7 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
-    time::SystemTime,
+    time::{Duration, SystemTime},
 };
 
 use bytes::Bytes;
@@ -33,6 +33,8 @@ const FILES_MAX: usize = 256;
 const MEMORY_MAX: usize = 16 * 1024;
 /// The maximum total size of the outcomes in memory.
 const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// An outcome that took this long is worth a file, which its ballot needs after a restart.
+const EXPENSIVE_FROM: Duration = Duration::from_secs(1);
 /// The maximum number of witnesses. Each is several times the size of its outcome, and is requested soon or
 /// never.
 const WITNESSES_MAX: usize = 8;
@@ -71,9 +73,14 @@ pub enum OutcomeClass {
 }
 
 impl OutcomeClass {
+    /// Classifies the outcome of a task whose computation took `elapsed`.
     #[must_use]
-    pub fn of(task: &Task) -> Self {
-        if task.is_cheap_to_recompute() { Self::OneOfMany } else { Self::Standalone }
+    pub fn of(task: &Task, elapsed: Duration) -> Self {
+        if task.is_cheap_to_recompute() && elapsed < EXPENSIVE_FROM {
+            Self::OneOfMany
+        } else {
+            Self::Standalone
+        }
     }
 
     /// Larger outcomes are stored as files.
@@ -260,6 +267,10 @@ impl OutcomeStore {
         }
         drop(index);
         self.witnesses.put(outcome, pieces).map_err(failed_in(&self.witnesses))
+    }
+
+    pub(crate) fn has_witness(&self, outcome: &Digest) -> bool {
+        self.witnesses.contains(outcome)
     }
 
     /// Returns the digest of the task's stored outcome.
