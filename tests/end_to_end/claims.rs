@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use crate::gateway::Gateway;
 
 /// Computes the decimals of a constant in `folder`, without the integer part.
-fn decimals_of(folder: &Path, constant: &str, count: usize) -> String {
+pub(crate) fn decimals_of(folder: &Path, constant: &str, count: usize) -> String {
     let job = folder.join("digits.toml");
     let out = folder.join(format!("{constant}.value"));
     let text =

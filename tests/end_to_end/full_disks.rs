@@ -26,10 +26,10 @@ const RESERVE_BYTES: u64 = 16 * MIB;
 const REFUSED: &str = "new work refused";
 
 /// A file system of 64 MiB.
-struct SmallDisk(PathBuf);
+pub(crate) struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    fn mount(path: &Path) -> Option<Self> {
+    pub(crate) fn mount(path: &Path) -> Option<Self> {
         fs::create_dir(path).expect("a fresh name");
         let mounted =
             Command::new("mount").args(["-t", "tmpfs", "-o", "size=64m,mode=700", "none"]).arg(path).output();
@@ -41,7 +41,7 @@ impl SmallDisk {
     }
 
     /// Takes the free space as another program would, except for `left_bytes`.
-    fn fill(&self, left_bytes: u64) {
+    pub(crate) fn fill(&self, left_bytes: u64) {
         let listed = succeeds(&run(Command::new("df").args(["-B1", "--output=avail"]).arg(&self.0)));
         let free_bytes: u64 =
             listed.split_whitespace().last().and_then(|word| word.parse().ok()).expect("a size");
@@ -49,7 +49,7 @@ impl SmallDisk {
         io::copy(&mut io::repeat(1).take(free_bytes - left_bytes), &mut other).expect("it was free");
     }
 
-    fn clear(&self) {
+    pub(crate) fn clear(&self) {
         fs::remove_file(self.0.join("other")).expect("it was filled");
     }
 }

@@ -95,6 +95,7 @@ mod units;
 mod values;
 mod votes;
 mod ways_in;
+mod worker_disk;
 mod worker_tickets;
 mod worker_units;
 mod workload_screening;

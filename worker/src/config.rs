@@ -18,6 +18,9 @@ use wire::{
 
 use crate::{machine::gpus::Gpus, placement::Placer, programs::Sandboxes, turns::Turns};
 
+/// The bound on the state directory of a worker that has no setting for it.
+pub const DISK_ROOM_BYTES_DEFAULT: u64 = 20_000_000_000;
+
 /// The coordinator that a worker joins.
 #[derive(Debug, Clone)]
 pub struct Coordinator {
@@ -62,6 +65,8 @@ pub struct WorkerConfig {
     pub shares_files: bool,
     /// The maximum compute time that a crash may lose. Zero writes a checkpoint at every opportunity.
     pub checkpoint_every: Duration,
+    /// The bound on the state directory's answers, witnesses, checkpoints and pieces together.
+    pub disk_room_bytes: u64,
     /// The drill to run, if any.
     pub misbehaviour: Option<Misbehaviour>,
     /// Whether the worker persists its long outcomes and its coordinator across restarts. Otherwise, outcomes

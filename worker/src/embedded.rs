@@ -60,6 +60,7 @@ impl EmbeddedWorkers {
             sandboxes: self.sandboxes.clone(),
             shares_files: false,
             checkpoint_every: CHECKPOINT_EVERY,
+            disk_room_bytes: config::DISK_ROOM_BYTES_DEFAULT,
             misbehaviour: None,
             connection: ConnectionConfig::default(),
             persistent: false,

@@ -9,7 +9,7 @@
 //! | [`link`] | maintains the connection to the coordinator |
 //! | [`executor`] | computes leased tasks and audits |
 //! | [`placement`] | decides whether a card or the cores compute a task |
-//! | [`state`] | keeps outcomes and checkpoints on the disk |
+//! | [`state`] | keeps outcomes, checkpoints and tickets on the disk, and bounds their room |
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
 //! | [`card_processes`] | counts the processes of cards as a part of the worker |
 //! | `load` | measures how busy the cores and cards are |

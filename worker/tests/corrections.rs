@@ -26,7 +26,10 @@ use wire::{
 };
 use worker::{
     service::correction,
-    state::store::{OutcomeClass, OutcomeLabel, OutcomeStore},
+    state::{
+        room::DiskRoom,
+        store::{OutcomeClass, OutcomeLabel, OutcomeStore},
+    },
 };
 
 /// A mock coordinator that serves this certificate and this outcome for every request.
@@ -81,7 +84,7 @@ fn certificate(accepted: Digest, winning: Vec<SignedBallot>) -> TaskCertificate 
 
 /// Opens a worker's store, and stores its outcome for a lease with this quorum.
 fn store_with(folder: &Path, digits: &str, quorum: u32) -> OutcomeStore {
-    let store = OutcomeStore::open(folder, true).expect("a fresh folder");
+    let store = OutcomeStore::open(DiskRoom::new(folder, u64::MAX), true).expect("a fresh folder");
     let mine = Outcome::Digits(digits.to_owned()).to_bytes();
     let label = OutcomeLabel { task: replica().task, digest: Outcome::digest_of_bytes(&mine), quorum };
     store.put(label, OutcomeClass::Standalone, mine).expect("room");
@@ -186,7 +189,13 @@ async fn correct_after_restart(folder: &Path, ballots: u8) -> (Result<(), String
     let (outcome, accepted) = correct_outcome();
     let winning = (0..ballots).map(|number| ballot(2 + number, replica(), accepted)).collect();
     let blobs = FixedBlobs { certificate: certificate(accepted, winning).to_bytes(), outcome };
-    correct(&OutcomeStore::open(folder, true).expect("the folder is readable"), blobs, accepted, None).await
+    correct(
+        &OutcomeStore::open(DiskRoom::new(folder, u64::MAX), true).expect("the folder is readable"),
+        blobs,
+        accepted,
+        None,
+    )
+    .await
 }
 
 /// Returns wrong digits that are long enough to be stored as a file.

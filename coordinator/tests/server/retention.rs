@@ -95,6 +95,7 @@ impl RestartableCluster {
                 sandboxes: None,
                 shares_files: false,
                 checkpoint_every: CHECKPOINT_EVERY_DEFAULT,
+                disk_room_bytes: worker::config::DISK_ROOM_BYTES_DEFAULT,
                 misbehaviour: None,
                 persistent: false,
                 connection: ConnectionConfig::default(),

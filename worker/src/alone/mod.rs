@@ -52,6 +52,7 @@ use crate::{
     state::{
         checkpoints::{CheckpointAuthor, CheckpointStore},
         long_outcome,
+        room::DiskRoom,
     },
 };
 
@@ -429,10 +430,14 @@ fn compute_task(
     Ok((outcome, if card_percent(control).is_some() { Engine::Gpu } else { Engine::Cpu }))
 }
 
+/// The maximum total size of the checkpoints. A billion digits of pi briefly peak at about 3 GB.
+const CHECKPOINT_BYTES_MAX: u64 = 16 * 1024 * 1024 * 1024;
+
 /// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.
 fn open_checkpoints(arguments: &Compute) -> Result<Option<Arc<CheckpointStore>>, AloneError> {
     let Some(directory) = &arguments.checkpoints else { return Ok(None) };
-    let store = CheckpointStore::open(directory, CheckpointAuthor::Alone, arguments.checkpoint_every);
+    let room = DiskRoom::new(directory, CHECKPOINT_BYTES_MAX);
+    let store = CheckpointStore::open(room, CheckpointAuthor::Alone, arguments.checkpoint_every);
     let failed = |source| AloneError::File { action: "keep checkpoints in", path: directory.clone(), source };
     store.check_writable().map_err(failed)?;
     Ok(Some(store))

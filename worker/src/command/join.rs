@@ -322,6 +322,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         shares_files: arguments.computing.programs
             && !(arguments.computing.no_file_sharing || arguments.computing.no_peers),
         checkpoint_every: arguments.computing.checkpoint_every,
+        disk_room_bytes: arguments.computing.disk_room.0,
         misbehaviour: arguments.computing.misbehave,
         persistent: true,
         drain: CancellationToken::new(),

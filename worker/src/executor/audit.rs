@@ -148,6 +148,7 @@ impl Executor {
             elapsed,
             audited: Some(audited),
             stderr: Vec::new(),
+            holds: Vec::new(),
         })
     }
 }

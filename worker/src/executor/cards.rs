@@ -112,7 +112,7 @@ impl Executor {
 
     fn compute_with_kernel(&self, card: ServingCard, task: &Task, work: &ReplicaWork) -> AttemptResult {
         let ReplicaWork { replica, formula, ref control, .. } = *work;
-        let checkpoints =
+        let mut checkpoints =
             has_checkpoints(task).then(|| self.checkpoints.attach(control, &replica.task, formula));
         let _routed = self.placer.meter.enter(WorkRoute::Card(card.unit));
         let start = Instant::now();
@@ -129,6 +129,9 @@ impl Executor {
         let unit =
             checkpoints.as_ref().is_none_or(|checkpoints| !checkpoints.is_resuming).then_some(card.unit);
         let origin = OutcomeOrigin { unit, ..self.origin_on(card, control) };
+        if let Some(checkpoints) = &mut checkpoints {
+            checkpoints.yield_room();
+        }
         self.store_traced(task, work, TracedOutcome { outcome, witness: None, origin }, start.elapsed())
             .map(Some)
     }
@@ -138,7 +141,7 @@ impl Executor {
         let Some(long_card) = self.gpus.long_card(card.unit) else { return Ok(None) };
         let Ok(host) = self.pools.beside_card() else { return Ok(None) };
         control.check().map_err(|_| NotComputed::Cancelled)?;
-        let checkpoints = self.checkpoints.attach(control, &replica.task, formula);
+        let mut checkpoints = self.checkpoints.attach(control, &replica.task, formula);
         attach_card(control, long_card);
         let _routed = self.placer.meter.enter(WorkRoute::Card(card.unit));
         let start = Instant::now();
@@ -153,6 +156,7 @@ impl Executor {
             // The CPU checks the card's results, so a wrong outcome does not point to the card.
             traced.origin = self.origin_on(card, control);
         }
+        checkpoints.yield_room();
         host.install(|| self.store_traced(task, work, traced, start.elapsed())).map(Some)
     }
 

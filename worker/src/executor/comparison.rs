@@ -48,6 +48,7 @@ fn ballot_on(finding: &Finding, formula: Formula, elapsed: Duration) -> Result<C
         elapsed,
         audited: None,
         stderr: Vec::new(),
+        holds: Vec::new(),
     })
 }
 

@@ -80,6 +80,7 @@ use crate::{
     state::{
         checkpoints::{CheckpointAuthor, CheckpointStore},
         long_outcome::{self, SHARE_BYTES},
+        room::RoomHold,
         store::{OutcomeClass, OutcomeLabel, OutcomeStore, StoreError},
     },
     turns::{self, Turn, Turns},
@@ -124,6 +125,8 @@ pub struct Computed {
     pub audited: Option<Audited>,
     /// The tail of the standard error of each failed run, by the run's index in the task.
     pub stderr: Vec<(u32, String)>,
+    /// Keeps the outcome's file and the witness from deletion.
+    pub holds: Vec<RoomHold>,
 }
 
 /// Says what has computed an outcome.
@@ -283,7 +286,8 @@ impl Executor {
             .as_ref()
             .map(|sandboxes| Arc::new(programs::ProgramCache::new(Arc::clone(sandboxes), runtime.clone())));
         let author = CheckpointAuthor::Worker(key.node_id(), MachineIdentity::own());
-        let checkpoints = CheckpointStore::open(&config.state_dir, author, config.checkpoint_every);
+        let room = Arc::clone(store.room());
+        let checkpoints = CheckpointStore::open(Arc::clone(&room), author, config.checkpoint_every);
         let light = LightQueue::new("light", config.threads, 1, &units.threads)?;
         let questions = LightQueue::new("question", config.threads, QUESTION_THREADS_MIN, &units.threads)?;
         let behaviour = config.behaviour();
@@ -303,11 +307,7 @@ impl Executor {
             has_cards: !gpus.cards().is_empty(),
             gpus,
             programs,
-            pieces: Arc::new(PieceCache::open(
-                config.state_dir.join("pieces"),
-                key,
-                config.shares_files.then_some(&config.connection),
-            )),
+            pieces: Arc::new(PieceCache::open(room, key, config.shares_files.then_some(&config.connection))),
             scans: Arc::new(ScanMemory::new(threads)),
             behaviour,
             outcomes,
@@ -634,7 +634,7 @@ impl Executor {
         let _cache_memory = self.scans.attach_for(task, control);
         // The checkpoints are removed when the task finishes. They survive a cancellation, because the task
         // may be leased again.
-        let checkpoints =
+        let mut checkpoints =
             has_checkpoints(task).then(|| self.checkpoints.attach(control, &replica.task, formula));
         let start = Instant::now();
         let check = if programs.is_some() { StayCheck::Pointless } else { check };
@@ -649,6 +649,9 @@ impl Executor {
             .origin
             .unit
             .take_if(|_| checkpoints.as_ref().is_some_and(|checkpoints| checkpoints.is_resuming));
+        if let Some(checkpoints) = &mut checkpoints {
+            checkpoints.yield_room();
+        }
         let mut computed = self.store_traced(task, work, traced, start.elapsed())?;
         if let Some(programs) = programs {
             computed.stderr =
@@ -665,11 +668,12 @@ impl Executor {
         elapsed: Duration,
     ) -> Result<Computed, NotComputed> {
         let TracedOutcome { outcome, witness, origin } = traced;
-        let computed = self.store_outcome(outcome, OutcomeClass::of(task, elapsed), work, origin, elapsed)?;
+        let mut computed =
+            self.store_outcome(outcome, OutcomeClass::of(task, elapsed), work, origin, elapsed)?;
         if let Some(witness) = witness {
             let pieces = witness.into_parts().into_iter().map(Bytes::from_owner).collect();
             let stored = self.store.put_witness(computed.digest, pieces);
-            stored.map_err(|error: StoreError| NotComputed::Failed(error.to_string()))?;
+            computed.holds.push(stored.map_err(|error: StoreError| NotComputed::Failed(error.to_string()))?);
         }
         Ok(computed)
     }
@@ -713,10 +717,10 @@ impl Executor {
         let share_bytes = if matches!(unit, Some(Unit::Core(_))) { usize::MAX } else { SHARE_BYTES };
         let store = || {
             let digest = long_outcome::digest(&outcome, share_bytes);
-            self.store.put(OutcomeLabel { task, digest, quorum }, class, outcome).map(|()| digest)
+            self.store.put(OutcomeLabel { task, digest, quorum }, class, outcome).map(|hold| (digest, hold))
         };
         let stored = if length_bytes > SHARE_BYTES { self.on_pool(store) } else { store() };
-        let digest = stored.map_err(|error| NotComputed::Failed(error.to_string()))?;
+        let (digest, hold) = stored.map_err(|error| NotComputed::Failed(error.to_string()))?;
         Ok(Computed {
             short,
             digest,
@@ -728,6 +732,7 @@ impl Executor {
             elapsed,
             audited: None,
             stderr: Vec::new(),
+            holds: hold.into_iter().collect(),
         })
     }
 

@@ -91,10 +91,8 @@ async fn stay_connected(
     let mut has_joined = known_coordinator::is_known(&config).await;
     let mut last_logged = String::new();
     loop {
-        let attempt = tokio::select! {
-            () = stop.cancelled() => return,
-            attempt = run_session(&mut endpoints, &mut config, &mut group, &key, &store, &events, &stop) => attempt,
-        };
+        let attempt =
+            run_session(&mut endpoints, &mut config, &mut group, &key, &store, &events, &stop).await;
         match attempt {
             _ if stop.is_cancelled() => return,
             SessionEnd::Stopped => return,
@@ -280,14 +278,16 @@ async fn run_session(
     if group.watch.is_none() && group.ways_in.are_several(&config.coordinator.address) {
         group.start_watch(config, key);
     }
-    let LeaderAddress { address, term } = match group.leader(config).await {
-        Ok(found) => found,
-        Err(failed) => return failed,
+    let LeaderAddress { address, term } = match stop.run_until_cancelled(group.leader(config)).await {
+        Some(Ok(found)) => found,
+        Some(Err(failed)) => return failed,
+        None => return SessionEnd::Stopped,
     };
     let ways_in = group.ways_in.clone();
     let joined = tokio::select! {
         joined = join(endpoints, config, &address, key, &ways_in, events) => joined,
         () = group.newer_than(term) => return SessionEnd::LeaderChanged,
+        () = stop.cancelled() => return SessionEnd::Stopped,
     };
     let joined = match joined {
         Ok(joined) => joined,
@@ -305,7 +305,7 @@ async fn run_session(
             return SessionEnd::LeaderChanged;
         }
     };
-    let Joined { connection, stream, operator, heartbeat_ms, coordinators } = joined;
+    let Joined { connection, mut stream, operator, heartbeat_ms, coordinators } = joined;
     // Track even a group of one, because it may gain members.
     if !coordinators.is_empty()
         && (group.watch.is_none() || coordinators.join(",") != config.coordinator.address)
@@ -323,8 +323,8 @@ async fn run_session(
         return SessionEnd::Stopped;
     }
     let reason = tokio::select! {
-        reason = read_messages(stream.reader, events) => reason,
-        written = write_messages(stream.writer, messages) => {
+        reason = read_messages(&mut stream.reader, events) => reason,
+        written = write_messages(&mut stream.writer, messages) => {
             let Err(reason) = written else {
                 connection.close(CloseCode::Finished, "the worker joins again");
                 return SessionEnd::Rejoining;
@@ -337,11 +337,13 @@ async fn run_session(
             connection.close(CloseCode::Finished, "another coordinator leads");
             return SessionEnd::LeaderChanged;
         }
-        () = stop.cancelled() => {
-            connection.close_and_flush(CloseCode::ShuttingDown, "the worker stops").await;
-            return SessionEnd::Stopped;
-        }
+        () = stop.cancelled() => String::new(),
     };
+    if stop.is_cancelled() {
+        // The stream stays open until then, so that the coordinator can tell this end from a crash.
+        connection.close_and_flush(CloseCode::ShuttingDown, "the worker stops").await;
+        return SessionEnd::Stopped;
+    }
     let ended = connection.close_reason();
     // Close the connection explicitly, or the coordinator would probe it before accepting the reconnect.
     connection.close(CloseCode::Finished, "the worker joins again");
@@ -408,7 +410,7 @@ async fn join(
     }
 }
 
-async fn read_messages(mut reader: FrameReader, events: &mpsc::Sender<LinkEvent>) -> String {
+async fn read_messages(reader: &mut FrameReader, events: &mpsc::Sender<LinkEvent>) -> String {
     loop {
         match reader.next::<CoordinatorMessage>().await {
             Ok(Some(message)) => {
@@ -424,7 +426,7 @@ async fn read_messages(mut reader: FrameReader, events: &mpsc::Sender<LinkEvent>
 
 /// Returns `Ok` when the service has dropped its outbox.
 async fn write_messages(
-    mut writer: FrameWriter,
+    writer: &mut FrameWriter,
     mut messages: mpsc::Receiver<WorkerMessage>,
 ) -> Result<(), String> {
     while let Some(message) = messages.recv().await {

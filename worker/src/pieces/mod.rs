@@ -2,8 +2,8 @@
 //!
 //! A piece is checked against its digest when it arrives, when it is first needed after a restart or a quarantine,
 //! and whenever this process reads it. A fetch that loses its connection continues on the next one, and a restarted
-//! worker finds the pieces that it had. Beyond [`PIECES_CACHED_MAX`], the least recently used pieces that no task holds
-//! are deleted.
+//! worker finds the pieces that it had. The pieces count towards the [`DiskRoom`], which may delete those that no task
+//! holds.
 
 mod sharing;
 
@@ -12,7 +12,7 @@ use std::{
     fs, io,
     path::PathBuf,
     sync::{Arc, PoisonError},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use bytes::Bytes;
@@ -22,18 +22,14 @@ use tokio::sync::{Mutex, watch};
 use tracing::{debug, info};
 use transport::{
     Connection, ConnectionConfig,
-    blob::{BlobCache, BlobError, BlobStore, HeldBlobs, PartialBlob},
+    blob::{BlobError, BlobStore, PartialBlob},
     connection::FETCHES_MAX,
     task,
 };
-use wire::{
-    digest::Digest,
-    identity::SecretKey,
-    limits::{PIECE_BYTES_MAX, PIECES_CACHED_MAX},
-    message::BlobName,
-};
+use wire::{digest::Digest, identity::SecretKey, limits::PIECE_BYTES_MAX, message::BlobName};
 
 use self::sharing::{PieceExchange, PieceOffer};
+use crate::state::room::{DiskRoom, RoomHold, WriteNeed};
 
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,13 +40,14 @@ pub(crate) enum PieceFetchError {
     Cancelled,
     #[error("a piece of the job's files did not arrive: {0}")]
     Transfer(BlobError),
-    #[error("a piece of the job's files cannot be stored: {0}")]
+    #[error("a piece of the job's files cannot be stored: {0}; free some space or name another --state-dir")]
     Store(io::Error),
 }
 
 #[derive(Debug)]
 pub(crate) struct PieceCache {
-    cache: BlobCache,
+    store: Arc<BlobStore>,
+    room: Arc<DiskRoom>,
     /// The pieces of an earlier run that no task has needed yet. They were not synced, so a crash of the
     /// machine may have damaged them.
     unchecked: std::sync::Mutex<BTreeSet<Digest>>,
@@ -63,7 +60,10 @@ pub(crate) struct PieceCache {
 
 /// The pieces of one task, which stay on the disk until this is dropped.
 #[derive(Debug)]
-pub(crate) struct TaskPieces(HeldBlobs);
+pub(crate) struct TaskPieces {
+    store: Arc<BlobStore>,
+    _holds: Vec<RoomHold>,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PieceOrigin {
@@ -83,22 +83,20 @@ impl Drop for ArrivingPiece<'_> {
 
 impl PieceCache {
     /// `sharing` is `None` if this worker exchanges no pieces with others.
-    pub(crate) fn open(directory: PathBuf, key: &SecretKey, exchange: Option<&ConnectionConfig>) -> Self {
-        let store = Arc::new(BlobStore::spilling(directory, 0));
-        let cache = BlobCache::new(Arc::clone(&store), PIECES_CACHED_MAX);
+    pub(crate) fn open(room: Arc<DiskRoom>, key: &SecretKey, exchange: Option<&ConnectionConfig>) -> Self {
+        let directory = room.state_dir().join("pieces");
+        let store = Arc::new(BlobStore::spilling(directory.clone(), 0));
+        store.remove_unfinished(SystemTime::now());
+        room.adopt(&directory);
         let unchecked = store.on_disk();
-        for digest in &unchecked {
-            cache.touch(*digest);
-        }
-        store.remove_unheld();
         let offer = Arc::new(PieceOffer {
-            store,
+            store: Arc::clone(&store),
             arriving: watch::Sender::default(),
             coordinator: watch::Sender::new(None),
         });
         let exchange =
             exchange.map(|config| PieceExchange::new(key.clone(), config.clone(), Arc::clone(&offer)));
-        Self { cache, unchecked: unchecked.into(), offer, exchange, fetching: Mutex::default() }
+        Self { store, room, unchecked: unchecked.into(), offer, exchange, fetching: Mutex::default() }
     }
 
     pub(crate) fn connect(&self, connection: Option<&Connection>) {
@@ -107,7 +105,7 @@ impl PieceCache {
 
     /// Has each piece checked again when it is next needed.
     pub(crate) fn distrust(&self) {
-        *self.unchecked.lock().unwrap_or_else(PoisonError::into_inner) = self.cache.store().on_disk();
+        *self.unchecked.lock().unwrap_or_else(PoisonError::into_inner) = self.store.on_disk();
     }
 
     fn is_unchecked(&self, digest: &Digest) -> bool {
@@ -120,8 +118,10 @@ impl PieceCache {
         digests: &[Digest],
         is_wanted: &(dyn Fn() -> bool + Sync),
     ) -> Result<Arc<TaskPieces>, PieceFetchError> {
-        let pieces = Arc::new(TaskPieces(self.cache.hold(digests)));
-        let is_missing = |digest: &Digest| self.is_unchecked(digest) || !self.cache.store().contains(digest);
+        let holds =
+            digests.iter().filter_map(|digest| self.store.path(digest)).map(|path| self.room.hold(path));
+        let pieces = Arc::new(TaskPieces { store: Arc::clone(&self.store), _holds: holds.collect() });
+        let is_missing = |digest: &Digest| self.is_unchecked(digest) || !self.store.contains(digest);
         let wanted: BTreeSet<Digest> = digests.iter().copied().filter(is_missing).collect();
         if !wanted.is_empty() {
             let _turn = self.fetching.lock().await;
@@ -135,9 +135,6 @@ impl PieceCache {
                 [PieceOrigin::Disk, PieceOrigin::Worker, PieceOrigin::Coordinator]
                     .map(|origin| origins.iter().filter(|found| **found == origin).count());
             info!(from_disk, from_peers, from_coordinator, "the pieces of a job's files are here");
-        }
-        for digest in digests {
-            self.cache.touch(*digest);
         }
         Ok(pieces)
     }
@@ -154,17 +151,17 @@ impl PieceCache {
             let _ = task::spawn_blocking(move || held.piece(&digest).map(drop)).await;
             self.unchecked.lock().unwrap_or_else(PoisonError::into_inner).remove(&digest);
         }
-        if self.cache.store().contains(&digest) {
+        if self.store.contains(&digest) {
             return Ok(PieceOrigin::Disk);
         }
         self.offer.arriving.send_if_modified(|arriving| arriving.insert(digest));
         let _arriving = ArrivingPiece(&self.offer, digest);
         let (bytes, origin) = self.fetch(digest, is_wanted).await?;
         let held = Arc::clone(pieces);
-        let stored = task::spawn_blocking(move || held.0.fill(digest, bytes)).await;
+        let room = Arc::clone(&self.room);
+        let stored = task::spawn_blocking(move || held.fill(&room, digest, &bytes)).await;
         let stored = stored.map_err(io::Error::other).flatten();
         stored.map_err(PieceFetchError::Store)?;
-        self.cache.touch(digest);
         debug!(piece = %digest.short(), ?origin, "a piece has arrived");
         Ok(origin)
     }
@@ -198,10 +195,22 @@ impl PieceCache {
     }
 }
 
+impl TaskPieces {
+    /// Stores the bytes of one of the pieces.
+    fn fill(&self, room: &DiskRoom, digest: Digest, bytes: &Bytes) -> io::Result<()> {
+        let path = self.store.path(&digest).ok_or(io::ErrorKind::NotFound)?;
+        room.write(bytes.len() as u64, WriteNeed::Required, || self.store.put(digest, vec![bytes.clone()]))?;
+        room.measure(&path);
+        // The room alone counts the holders of pieces.
+        self.store.reset();
+        Ok(())
+    }
+}
+
 impl PieceSource for TaskPieces {
     /// Deletes a damaged piece, so that the next task fetches it again.
     fn piece(&self, digest: &Digest) -> io::Result<Vec<u8>> {
-        let path = self.0.store().path(digest).unwrap_or_default();
+        let path = self.store.path(digest).unwrap_or_default();
         let bytes = fs::read(&path)?;
         if digest_of_piece(&bytes) == *digest {
             return Ok(bytes);
@@ -214,6 +223,6 @@ impl PieceSource for TaskPieces {
     }
 
     fn location(&self, digest: &Digest) -> io::Result<(PathBuf, u64)> {
-        Ok((self.0.store().path(digest).ok_or(io::ErrorKind::NotFound)?, 0))
+        Ok((self.store.path(digest).ok_or(io::ErrorKind::NotFound)?, 0))
     }
 }

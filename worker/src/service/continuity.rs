@@ -120,11 +120,10 @@ impl Service {
 
     fn restore_ballot(&mut self, replica: ReplicaId, stored: StoredBallot) {
         let StoredBallot { digest, domain, outcome, compute_us, unit } = stored;
-        if outcome.is_none() && self.store.digest_of(&replica.task) != Some(digest) {
-            return;
-        }
         let ballot = Ballot { replica, worker: self.key.node_id(), digest, domain, audit: None, trace: None };
-        self.uncounted.insert(replica, vec![BundleItem { ballot, outcome, compute_us, unit }]);
+        let vote = BundleItem { ballot, outcome, compute_us, unit };
+        let Some(holds) = self.store.hold_for(&vote, false) else { return };
+        self.await_count(replica, vec![vote], holds);
         self.restored.insert(replica);
     }
 
@@ -145,7 +144,7 @@ impl Service {
     pub(super) fn withdraw_restored(&mut self) {
         for replica in std::mem::take(&mut self.restored) {
             // The coordinator awaits each ballot that the hello has named.
-            if self.uncounted.remove(&replica).is_some() && self.session.take().is_some() {
+            if self.remove_uncounted(&replica).is_some() && self.session.take().is_some() {
                 info!("joining again without the ballots from before the quarantine");
             }
         }

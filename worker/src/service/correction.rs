@@ -49,10 +49,15 @@ pub async fn apply(
     if proven != (replica.job, replica.index, replica.task, accepted) {
         return Err(CorrectionError::Mismatch);
     }
-    let outcome = store.spool(accepted).resume(connection).await.map_err(|error| match error {
-        SpoolError::Transfer(error) => CorrectionError::Fetch(error),
-        SpoolError::Disk(error) => CorrectionError::Disk(error),
-    })?;
+    let mut make_room = |length_bytes| {
+        store.room().make_room(length_bytes);
+        true
+    };
+    let outcome =
+        store.spool(accepted).resume_if(connection, &mut make_room).await.map_err(|error| match error {
+            SpoolError::Transfer(error) => CorrectionError::Fetch(error),
+            SpoolError::Disk(error) => CorrectionError::Disk(error),
+        })?;
     store.correct(OutcomeLabel { task: replica.task, digest: accepted, quorum }, outcome)?;
     Ok(())
 }

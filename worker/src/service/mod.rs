@@ -16,13 +16,13 @@ use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     hash::{BuildHasher as _, RandomState},
     sync::Arc,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use arithmetic::control::{Control, HardwareFault, Whereabouts};
 use job::drill::DrillBehaviour;
 use tokio::sync::mpsc;
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tracing::{debug, info, warn};
 use transport::{
     Connection,
@@ -60,6 +60,7 @@ use crate::{
     state::{
         checkpoints::CheckpointAuthor,
         quarantine_mark::QuarantineMark,
+        room::{DiskRoom, RoomHold},
         store::{OutcomeStore, StoreError},
         ticket_file::{TicketFile, TicketWriter},
     },
@@ -72,6 +73,9 @@ const HEARTBEAT_REPLICAS_MAX: usize = 512;
 
 /// A worker that sends more than this between two rounds of chores is serving an outcome.
 const IDLE_BYTES_MAX: u64 = 4096;
+
+/// How often a worker checks whether it should give disk space back.
+const TIDY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Why a worker stopped.
 #[derive(Debug, thiserror::Error)]
@@ -107,7 +111,8 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     let is_new_worker = identity::load(&config.state_dir).is_ok_and(|key| key.is_none());
     let key = identity::load_or_create(&config.state_dir)?;
     let _state_lock = state_lock::lock_state_dir(&config.state_dir)?;
-    let store = Arc::new(OutcomeStore::open(&config.state_dir, config.persistent)?);
+    let room = DiskRoom::new(&config.state_dir, config.disk_room_bytes);
+    let store = Arc::new(OutcomeStore::open(Arc::clone(&room), config.persistent)?);
     let (completed, completions) = mpsc::channel(PEER_QUEUE_MAX);
     let runtime = tokio::runtime::Handle::current();
     let executor = Executor::new(&config, &key, Arc::clone(&store), completed, runtime)?;
@@ -147,6 +152,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         },
         running: HashMap::new(),
         uncounted: BTreeMap::new(),
+        holds: BTreeMap::new(),
         restored: BTreeSet::new(),
         tickets: Tickets::default(),
         ticket_writer: None,
@@ -165,11 +171,14 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     };
     if config.persistent {
         let author = CheckpointAuthor::Worker(service.key.node_id(), MachineIdentity::own());
-        let file = TicketFile::new(&config.state_dir, author);
+        let file = TicketFile::new(Arc::clone(&room), author);
         let stored = file.read();
         service.restore(stored.clone());
         service.ticket_writer = Some(TicketWriter::start(file, stored));
     }
+    // The restored ballots hold their outcomes by now.
+    room.trim();
+    let _tidying = AbortOnDropHandle::new(task::spawn(keep_tidy(room)));
     let result = service.event_loop(link_events, completions, corrections, &config.drain, &stop).await;
     stop.cancel();
     service.stop_computing();
@@ -177,6 +186,15 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
     let _ = link_task.await;
     result
+}
+
+async fn keep_tidy(room: Arc<DiskRoom>) {
+    loop {
+        tokio::time::sleep(TIDY_INTERVAL).await;
+        let room = Arc::clone(&room);
+        // The panic hook has already printed any panic.
+        let _ = task::spawn_blocking(move || room.tidy(Instant::now())).await;
+    }
 }
 
 /// Refuses a drill that could have no effect, because it plants its fault in a unit that the worker lacks.
@@ -210,6 +228,8 @@ struct Service {
     running: HashMap<ReplicaId, RunningReplica>,
     /// Ballots, sent or not, that the coordinator has not yet counted.
     uncounted: BTreeMap<ReplicaId, Vec<BundleItem<Ballot>>>,
+    /// Keeps the files and witnesses of those ballots from deletion.
+    holds: BTreeMap<ReplicaId, Vec<RoomHold>>,
     /// The uncounted ballots from before the worker's start that it has not cast again yet.
     restored: BTreeSet<ReplicaId>,
     tickets: Tickets,
@@ -417,7 +437,7 @@ impl Service {
             }
             CoordinatorMessage::Counted { replicas } => {
                 for replica in &replicas {
-                    self.uncounted.remove(replica);
+                    self.remove_uncounted(replica);
                     self.tickets.release(replica);
                 }
             }
@@ -452,13 +472,25 @@ impl Service {
         }
     }
 
+    fn await_count(&mut self, replica: ReplicaId, vote: Vec<BundleItem<Ballot>>, holds: Vec<RoomHold>) {
+        self.uncounted.insert(replica, vote);
+        if !holds.is_empty() {
+            self.holds.insert(replica, holds);
+        }
+    }
+
+    fn remove_uncounted(&mut self, replica: &ReplicaId) -> Option<Vec<BundleItem<Ballot>>> {
+        self.holds.remove(replica);
+        self.uncounted.remove(replica)
+    }
+
     fn cancel(&mut self, replica: &ReplicaId) {
         self.tickets.release(replica);
         if let Some(running) = self.running.remove(replica) {
             running.control.cancel();
             debug!(task = %replica.task, number = replica.number, "stopped: the replica was cancelled");
         }
-        for vote in self.uncounted.remove(replica).into_iter().flatten() {
+        for vote in self.remove_uncounted(replica).into_iter().flatten() {
             // An audit's finding concerns another worker's outcome and cannot be reused.
             if vote.ballot.audit.is_none() && !self.suspect.contains(replica) {
                 self.ballot_cache.insert(vote);
@@ -503,9 +535,9 @@ impl Service {
                     continue;
                 }
                 if let Some(vote) = self.ballot_cache.take(&lease)
-                    && (!lease.witness || self.store.has_witness(&vote.ballot.digest))
+                    && let Some(holds) = self.store.hold_for(&vote, lease.witness)
                 {
-                    self.cast_cached(vote);
+                    self.cast_cached(vote, holds);
                     continue;
                 }
             }
@@ -565,11 +597,11 @@ impl Service {
     }
 
     /// Casts a cached ballot for its new replica.
-    fn cast_cached(&mut self, mut vote: BundleItem<Ballot>) {
+    fn cast_cached(&mut self, mut vote: BundleItem<Ballot>, holds: Vec<RoomHold>) {
         let replica = vote.ballot.replica;
         debug!(task = %replica.task, number = replica.number, "computed before: the answer is signed again");
         vote.ballot.domain.operator.clone_from(&self.domain.operator);
-        self.uncounted.insert(replica, vec![vote.clone()]);
+        self.await_count(replica, vec![vote.clone()], holds);
         self.batcher.enqueue([vote]);
     }
 
@@ -585,6 +617,7 @@ impl Service {
                 && vote.unit.is_none_or(|unit| !wrong_cards.contains(&unit))
         };
         self.uncounted.retain(|_, vote| vote.iter().all(is_valid));
+        self.holds.retain(|replica, _| self.uncounted.contains_key(replica));
         self.ballot_cache.retain(is_valid);
     }
 
@@ -626,9 +659,10 @@ impl Service {
                             computed.stderr.drain(..).map(|(run, text)| RunStderr { replica, run, text });
                         self.send_heartbeat(runs.collect()).await;
                     }
+                    let holds = std::mem::take(&mut computed.holds);
                     let vote = self.ballots(replica, computed);
                     self.batcher.enqueue(vote.iter().cloned());
-                    self.uncounted.insert(replica, vote);
+                    self.await_count(replica, vote, holds);
                 }
                 (Ok(_), None) | (Err(NotComputed::Cancelled), _) => {}
                 (Err(NotComputed::Failed(reason)), _) => self.fail(replica, RefusalCode::Other, reason).await,

@@ -8,8 +8,8 @@
 //! state directory that is shared or copied passes no progress on.
 //!
 //! The checkpoints of a cancelled task are retained, because a worker cannot tell whether the lease was lost,
-//! the worker is stopping, or the task is not needed. Their age and total size are bounded. A piece that
-//! cannot be written is skipped without failing the task. A damaged piece is logged and recomputed.
+//! the worker is stopping, or the task is not needed. Their age is bounded, and they count towards the
+//! [`DiskRoom`]. A piece that cannot be written is skipped without failing the task. A damaged piece is logged and recomputed.
 
 use std::{
     collections::BTreeMap,
@@ -31,14 +31,14 @@ use tracing::{debug, info, warn};
 use transport::directory::sync_directory;
 use wire::{formula::Formula, identity::NodeId, ids::TaskId};
 
-use super::history;
+use super::{
+    history,
+    room::{DiskRoom, RoomHold, WriteNeed},
+};
 use crate::machine::identity::MachineIdentity;
 
 /// The default checkpoint interval: the maximum compute time that a crash may lose.
 pub const CHECKPOINT_EVERY_DEFAULT: Duration = Duration::from_secs(10);
-/// The maximum total size of the checkpoints in a state directory. A billion digits of pi briefly peak at
-/// about 3 GB.
-pub const CHECKPOINT_BYTES_MAX: u64 = 16 * 1024 * 1024 * 1024;
 /// Unused checkpoints older than this are removed when a worker starts and when it begins a long computation.
 pub const CHECKPOINT_AGE_MAX: Duration = Duration::from_hours(7 * 24);
 
@@ -71,7 +71,7 @@ pub struct CheckpointStore {
     directory: PathBuf,
     author: CheckpointAuthor,
     interval: Duration,
-    bytes_max: u64,
+    room: Arc<DiskRoom>,
     /// The owners of the directories that running computations use, by directory name.
     in_use: Mutex<BTreeMap<String, Owner>>,
     /// The number of the next owner.
@@ -90,19 +90,21 @@ struct Owner {
 pub struct CheckpointGuard {
     directory: CheckpointDir,
     control: Control,
+    /// `None` once the computation has its outcome.
+    hold: Option<RoomHold>,
     /// Whether an earlier computation has left checkpoints, from which this one may resume.
     pub(crate) is_resuming: bool,
 }
 
 impl CheckpointStore {
-    /// Opens the `checkpoints` directory in `state_dir` and removes expired checkpoints. A computation writes
-    /// nothing until it has run for `interval`.
-    pub fn open(state_dir: &Path, author: CheckpointAuthor, interval: Duration) -> Arc<Self> {
+    /// Opens the `checkpoints` directory in the room's state directory and removes expired checkpoints. A
+    /// computation writes nothing until it has run for `interval`.
+    pub fn open(room: Arc<DiskRoom>, author: CheckpointAuthor, interval: Duration) -> Arc<Self> {
         let store = Self {
-            directory: state_dir.join("checkpoints"),
+            directory: room.state_dir().join("checkpoints"),
             author,
             interval,
-            bytes_max: CHECKPOINT_BYTES_MAX,
+            room,
             in_use: Mutex::default(),
             next_owner: AtomicU64::new(0),
         };
@@ -110,6 +112,7 @@ impl CheckpointStore {
         for (directory, _) in store.directories() {
             history::adopt_checkpoints(&directory, &author.extension());
         }
+        store.room.adopt(&store.directory);
         Arc::new(store)
     }
 
@@ -121,7 +124,7 @@ impl CheckpointStore {
         let mut in_use = self.in_use();
         in_use.clear();
         for (directory, _) in self.directories() {
-            remove_directory(&directory);
+            self.remove_directory(&directory);
         }
         match self.directories().iter().find(|(directory, _)| bytes_of(directory) > 0) {
             Some((left, _)) => Err(io::Error::other(format!("{} cannot be removed", left.display()))),
@@ -134,7 +137,7 @@ impl CheckpointStore {
         for (directory, modified) in self.directories() {
             if Some(modified) < oldest && !self.is_in_use(&directory) {
                 info!(folder = %directory.display(), "removing an expired checkpoint");
-                remove_directory(&directory);
+                self.remove_directory(&directory);
             }
         }
     }
@@ -175,8 +178,9 @@ impl CheckpointStore {
         }
         let directory = CheckpointDir { store: Arc::clone(self), name, number };
         control.set_checkpoints(Checkpoints::new(Arc::new(directory.clone()), self.interval));
+        let hold = Some(self.room.hold(directory.path()));
         let is_resuming = directory.path().exists();
-        CheckpointGuard { directory, control: control.clone(), is_resuming }
+        CheckpointGuard { directory, control: control.clone(), hold, is_resuming }
     }
 
     /// Lists the tasks' directories with their modification times.
@@ -189,43 +193,27 @@ impl CheckpointStore {
         directories.collect()
     }
 
-    /// Evicts unused directories, oldest first, until `bytes` more fit within the limit.
-    fn evict_for(&self, bytes: u64) -> io::Result<()> {
-        let mut directories = self.directories();
-        directories.sort_by_key(|(_, modified)| *modified);
-        let mut total_bytes: u64 = directories.iter().map(|(directory, _)| bytes_of(directory)).sum();
-        for (directory, _) in directories {
-            if total_bytes.saturating_add(bytes) <= self.bytes_max {
-                break;
+    fn remove_directory(&self, directory: &Path) {
+        match fs::remove_dir_all(directory) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                warn!(folder = %directory.display(), %error, "cannot remove a checkpoint");
             }
-            if !self.is_in_use(&directory) {
-                total_bytes -= bytes_of(&directory);
-                remove_directory(&directory);
-            }
+            Ok(()) | Err(_) => {}
         }
-        if total_bytes.saturating_add(bytes) <= self.bytes_max {
-            return Ok(());
-        }
-        let limit = self.bytes_max;
-        Err(io::Error::other(format!(
-            "checkpoints would take {} bytes, at most {limit}",
-            total_bytes + bytes
-        )))
-    }
-}
-
-fn remove_directory(directory: &Path) {
-    match fs::remove_dir_all(directory) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            warn!(folder = %directory.display(), %error, "cannot remove a checkpoint");
-        }
-        Ok(()) | Err(_) => {}
+        self.room.measure(directory);
     }
 }
 
 fn bytes_of(directory: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(directory) else { return 0 };
     entries.filter_map(|entry| Some(entry.ok()?.metadata().ok()?.len())).sum()
+}
+
+impl CheckpointGuard {
+    /// Lets the room delete the checkpoints, in case the computation's outcome needs their space.
+    pub(crate) fn yield_room(&mut self) {
+        self.hold = None;
+    }
 }
 
 impl Drop for CheckpointGuard {
@@ -235,7 +223,7 @@ impl Drop for CheckpointGuard {
             return;
         }
         if control.check().is_ok() {
-            remove_directory(&directory.path());
+            directory.store.remove_directory(&directory.path());
         }
         directory.store.in_use().remove(&directory.name);
     }
@@ -304,15 +292,18 @@ impl CheckpointStorage for CheckpointDir {
         fill: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
         self.while_ours(|| ())?;
-        self.store.evict_for(bytes)?;
         let path = self.path();
-        fs::create_dir_all(&path)?;
-        let unfinished = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).tempfile_in(&path)?;
-        let mut buffered = BufWriter::new(unfinished);
-        fill(&mut buffered)?;
-        let written = buffered.into_inner()?;
-        written.as_file().sync_all()?;
+        let written = self.store.room.write(bytes, WriteNeed::Optional, || {
+            fs::create_dir_all(&path)?;
+            let unfinished = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).tempfile_in(&path)?;
+            let mut buffered = BufWriter::new(unfinished);
+            fill(&mut buffered)?;
+            let written = buffered.into_inner()?;
+            written.as_file().sync_all()?;
+            Ok(written)
+        })?;
         self.while_ours(|| system::files::persist(written, &path.join(name)))??;
+        self.store.room.measure(&path);
         // Makes the rename durable.
         sync_directory(&path)
     }
@@ -321,6 +312,7 @@ impl CheckpointStorage for CheckpointDir {
         if self.is_ours() {
             // The file may be gone already.
             let _ = fs::remove_file(self.path().join(name));
+            self.store.room.measure(&self.path());
         }
     }
 
@@ -363,15 +355,13 @@ mod tests {
     }
 
     fn store(state_dir: &Path, bytes_max: u64) -> Arc<CheckpointStore> {
-        let opened = CheckpointStore::open(state_dir, CheckpointAuthor::Alone, Duration::ZERO);
-        let store = Arc::into_inner(opened).expect("the only reference");
-        Arc::new(CheckpointStore { bytes_max, ..store })
+        CheckpointStore::open(DiskRoom::new(state_dir, bytes_max), CheckpointAuthor::Alone, Duration::ZERO)
     }
 
     #[test]
     fn a_piece_round_trips_and_is_removed_with_its_computation() {
         let directory = tempfile::tempdir().expect("a temporary folder");
-        let store = store(directory.path(), 1000);
+        let store = store(directory.path(), 1_000_000);
         let (handle, guard) = attach(&store, 1);
         write(&handle, "a", 100).expect("there is room");
         assert_eq!(
@@ -386,13 +376,13 @@ mod tests {
     #[test]
     fn checkpoints_of_a_cancelled_computation_are_retained() {
         let directory = tempfile::tempdir().expect("a temporary folder");
-        let first = store(directory.path(), 1000);
+        let first = store(directory.path(), 1_000_000);
         let (before, guard) = attach(&first, 1);
         write(&before, "a", 100).expect("there is room");
         fs::write(before.path().join("unfinished-1"), [0; 10]).expect("there is room");
         guard.control.cancel();
         drop(guard);
-        let second = store(directory.path(), 1000);
+        let second = store(directory.path(), 1_000_000);
         let (after, _guard) = attach(&second, 1);
         assert_eq!(after.names(), ["a"]);
         assert_eq!(bytes_of(&after.path()), 100, "the unfinished piece is removed");
@@ -401,24 +391,27 @@ mod tests {
     #[test]
     fn unused_checkpoints_are_evicted_and_the_size_limit_holds() {
         let directory = tempfile::tempdir().expect("a temporary folder");
-        let store = store(directory.path(), 1000);
+        let store = store(directory.path(), 1_000_000);
         let (waiting, guard) = attach(&store, 1);
-        write(&waiting, "a", 600).expect("there is room");
+        write(&waiting, "a", 600_000).expect("there is room");
         guard.control.cancel();
         drop(guard);
         let (left, _left) = attach(&store, 2);
         let (right, _right) = attach(&store, 3);
-        write(&left, "b", 600).expect("room was made");
+        write(&left, "b", 600_000).expect("room was made");
         assert!(!waiting.path().exists());
-        let refused = write(&right, "c", 600).expect_err("both directories are in use");
-        assert_eq!(refused.to_string(), "checkpoints would take 1200 bytes, at most 1000");
-        write(&right, "c", 400).expect("400 bytes fit");
+        let refused = write(&right, "c", 600_000).expect_err("both directories are in use");
+        assert_eq!(
+            refused.to_string(),
+            "the running tasks need more room than the 1.0 MB that they may take"
+        );
+        write(&right, "c", 390_000).expect("these bytes fit");
     }
 
     #[test]
     fn only_one_of_two_identical_computations_writes_checkpoints() {
         let directory = tempfile::tempdir().expect("a temporary folder");
-        let store = store(directory.path(), 1000);
+        let store = store(directory.path(), 1_000_000);
         let (first, _first) = attach(&store, 1);
         let (second, spare) = attach(&store, 1);
         write(&first, "a", 100).expect("there is room");
@@ -430,7 +423,7 @@ mod tests {
     #[test]
     fn a_retry_takes_over_from_a_cancelled_computation_that_still_runs() {
         let directory = tempfile::tempdir().expect("a temporary folder");
-        let store = store(directory.path(), 1000);
+        let store = store(directory.path(), 1_000_000);
         let (first, cancelled) = attach(&store, 1);
         write(&first, "a", 100).expect("there is room");
         cancelled.control.cancel();

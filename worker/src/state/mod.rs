@@ -1,9 +1,11 @@
 //! Holds what a worker keeps in its state directory: the outcomes that it voted for, checkpoints, tickets, and its
-//! last quarantine.
+//! last quarantine. One [`room`] bounds all that grows there.
 
 pub mod checkpoints;
 mod history;
 pub mod long_outcome;
 pub(crate) mod quarantine_mark;
+pub mod room;
 pub mod store;
 pub(crate) mod ticket_file;
+mod witnesses;

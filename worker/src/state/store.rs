@@ -2,8 +2,8 @@
 //!
 //! Long outcomes are files named after their task, so a correction overwrites the wrong file. Short outcomes,
 //! and those of jobs with thousands of tasks, stay in memory, because writing a file would cost more than
-//! computing them. Both tiers are bounded and evict the oldest first. A worker that is not persistent also
-//! holds long outcomes in memory while they fit.
+//! computing them. Both tiers evict the oldest first, and the files count towards the [`DiskRoom`]. A worker that is not
+//! persistent also holds long outcomes in memory while they fit.
 //!
 //! Each outcome is stored with the quorum of its lease, so that a correction needs as many ballots after a restart.
 
@@ -11,7 +11,7 @@ use std::{
     collections::{HashMap, VecDeque},
     fs, io,
     path::{Path, PathBuf},
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
     time::{Duration, SystemTime},
 };
 
@@ -19,15 +19,21 @@ use bytes::Bytes;
 use job::{outcome::EncodedOutcome, task::Task};
 use transport::blob::{Blob, BlobSource, BlobStore, LooseBlob, SpooledBlob};
 use wire::{
+    ballot::Ballot,
+    bundle::BundleItem,
     digest::{Digest, Domain},
     ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
     message::BlobName,
 };
 
-use super::{history, long_outcome};
+use super::{
+    history, long_outcome,
+    room::{ANSWERS_FOLDER, DiskRoom, RoomHold, WriteNeed},
+    witnesses::WitnessStore,
+};
 
-/// The maximum number of outcomes on disk.
+/// The maximum number of outcomes on disk, unless more are held. A worker reads them all at its start.
 const FILES_MAX: usize = 256;
 /// The maximum number of outcomes in memory.
 const MEMORY_MAX: usize = 16 * 1024;
@@ -35,11 +41,6 @@ const MEMORY_MAX: usize = 16 * 1024;
 const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// An outcome that took this long is worth a file, which its ballot needs after a restart.
 const EXPENSIVE_FROM: Duration = Duration::from_secs(1);
-/// The maximum number of witnesses. Each is several times the size of its outcome, and is requested soon or
-/// never.
-const WITNESSES_MAX: usize = 8;
-/// The maximum total size of the witnesses in memory. The others spill to disk.
-const WITNESS_MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 #[derive(Debug)]
 pub struct OutcomeStore {
@@ -47,8 +48,8 @@ pub struct OutcomeStore {
     files: BlobStore,
     /// The quorum of each of those files, as four bytes in little-endian order.
     quorums: BlobStore,
-    /// Witnesses, by the digest of their outcome.
-    witnesses: BlobStore,
+    witnesses: WitnessStore,
+    room: Arc<DiskRoom>,
     /// Whether long outcomes must survive a restart.
     persistent: bool,
     index: Mutex<OutcomeIndex>,
@@ -100,8 +101,6 @@ struct OutcomeIndex {
     in_memory: VecDeque<TaskId>,
     /// The total size of the outcomes in memory.
     bytes: usize,
-    /// The outcomes that have a witness, oldest first.
-    witnesses: VecDeque<Digest>,
 }
 
 #[derive(Debug)]
@@ -145,31 +144,46 @@ fn read_quorum(quorums: &BlobStore, task: &Digest) -> Option<u32> {
 }
 
 impl OutcomeStore {
-    /// Opens the `outcomes` directory in `state_dir` and indexes the files from earlier runs. `persistent` says
+    /// Opens the `outcomes` directory in the room's state directory and indexes the files from earlier runs. `persistent` says
     /// whether long outcomes must survive a restart.
     ///
     /// # Errors
     /// Returns a [`StoreError`] if the directory cannot be created or read.
-    pub fn open(state_dir: &Path, persistent: bool) -> Result<Self, StoreError> {
-        let folder = state_dir.join("outcomes");
+    pub fn open(room: Arc<DiskRoom>, persistent: bool) -> Result<Self, StoreError> {
+        let state_dir = room.state_dir();
+        let folder = state_dir.join(ANSWERS_FOLDER);
         let files = BlobStore::spilling(folder.clone(), 0);
-        fs::create_dir_all(folder).map_err(failed_in(&files))?;
+        fs::create_dir_all(&folder).map_err(failed_in(&files))?;
         files.remove_unfinished(SystemTime::now());
         let quorums = BlobStore::spilling(state_dir.join("quorums"), 0);
+        room.adopt(&folder);
+        let on_disk = files.on_disk();
+        for orphan in quorums.on_disk().difference(&on_disk) {
+            quorums.remove(orphan);
+        }
+        let mut oldest_first = Vec::from_iter(on_disk);
+        oldest_first.sort_by_cached_key(|task| fs::metadata(files.path(task)?).ok()?.modified().ok());
         let mut index = OutcomeIndex::default();
-        for task in files.on_disk() {
+        for task in oldest_first {
             if let Some(digest) = files.hash(&task, Domain::Outcome).map_err(failed_in(&files))? {
                 let quorum = read_quorum(&quorums, &task).unwrap_or(history::UNSTORED_QUORUM);
                 index.insert(OutcomeLabel { task: TaskId(task), digest, quorum }, OutcomeLocation::File);
             }
         }
-        let witnesses = BlobStore::spilling(state_dir.join("witnesses"), WITNESS_MEMORY_BYTES_MAX);
-        // Old witnesses are not needed, because the coordinator leases the task again after a restart.
-        witnesses.remove_unheld();
-        Ok(Self { files, quorums, witnesses, persistent, index: Mutex::new(index) })
+        let witnesses = WitnessStore::open(Arc::clone(&room));
+        Ok(Self { files, quorums, witnesses, room, persistent, index: Mutex::new(index) })
     }
 
-    /// Stores a task's outcome, replacing any earlier one. A long one is written on the caller's thread pool.
+    pub fn room(&self) -> &Arc<DiskRoom> {
+        &self.room
+    }
+
+    fn path(&self, task: &TaskId) -> PathBuf {
+        self.files.path(&task.0).unwrap_or_default()
+    }
+
+    /// Stores a task's outcome, replacing any earlier one. A long one is written on the caller's thread pool,
+    /// and its file stays while the caller keeps the returned hold.
     ///
     /// # Errors
     /// Returns a [`StoreError`] if the write fails. The earlier outcome then remains.
@@ -178,7 +192,7 @@ impl OutcomeStore {
         label: OutcomeLabel,
         class: OutcomeClass,
         outcome: impl Into<EncodedOutcome>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<Option<RoomHold>, StoreError> {
         let outcome = outcome.into();
         if outcome.length_bytes() <= class.memory_bytes_max() || self.fits_in_memory(outcome.length_bytes()) {
             // Drop the vector's spare capacity, which the memory limit does not count.
@@ -186,11 +200,17 @@ impl OutcomeStore {
                 label,
                 OutcomeLocation::Memory(outcome.into_bytes().into_boxed_slice().into()),
             );
-            return Ok(());
+            return Ok(None);
         }
-        let file = self.files.create_file().map_err(failed_in(&self.files))?;
-        long_outcome::write(&outcome, file.as_file()).map_err(failed_in(&self.files))?;
-        self.put_file(label, LooseBlob::File(file))
+        let hold = self.room.hold(self.path(&label.task));
+        let write = || {
+            let file = self.files.create_file()?;
+            long_outcome::write(&outcome, file.as_file())?;
+            Ok(file)
+        };
+        let written = self.room.write(outcome.length_bytes() as u64, WriteNeed::Required, write);
+        self.put_file(label, LooseBlob::File(written.map_err(failed_in(&self.files))?))?;
+        Ok(Some(hold))
     }
 
     /// Returns whether a long outcome of `count` bytes may stay in memory. It must fit in half of the limit,
@@ -227,11 +247,38 @@ impl OutcomeStore {
     }
 
     fn put_file(&self, label: OutcomeLabel, outcome: LooseBlob) -> Result<(), StoreError> {
+        let hold = self.room.hold(self.path(&label.task));
         let quorum = Bytes::copy_from_slice(&label.quorum.to_le_bytes());
-        self.quorums.put(label.task.0, vec![quorum]).map_err(failed_in(&self.quorums))?;
-        self.files.put_loose(label.task.0, outcome).map_err(failed_in(&self.files))?;
+        self.put_bytes(&self.quorums, label.task, &quorum)?;
+        match outcome {
+            LooseBlob::Memory(bytes) => self.put_bytes(&self.files, label.task, &bytes)?,
+            file @ LooseBlob::File(_) => {
+                self.files.put_loose(label.task.0, file).map_err(failed_in(&self.files))?
+            }
+        }
+        self.room.measure(hold.path());
         self.index_outcome(label, OutcomeLocation::File);
+        self.prune_files();
         Ok(())
+    }
+
+    fn put_bytes(&self, store: &BlobStore, task: TaskId, bytes: &Bytes) -> Result<(), StoreError> {
+        let put = || store.put(task.0, vec![bytes.clone()]);
+        self.room.retry_while_full(bytes.len() as u64, put).map_err(failed_in(store))
+    }
+
+    /// Forgets the files that the room has deleted, and removes the oldest ones beyond [`FILES_MAX`].
+    fn prune_files(&self) {
+        let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        let (present, mut gone): (Vec<_>, Vec<_>) =
+            index.files.iter().copied().partition(|task| self.room.knows(&self.path(task)));
+        let unheld = present.iter().filter(|task| !self.room.is_held(&self.path(task)));
+        gone.extend(unheld.take(present.len().saturating_sub(FILES_MAX)));
+        index.files.retain(|task| !gone.contains(task));
+        for task in gone {
+            index.evict(&task);
+            self.remove_file(task);
+        }
     }
 
     fn index_outcome(&self, label: OutcomeLabel, location: OutcomeLocation) {
@@ -243,34 +290,43 @@ impl OutcomeStore {
         if in_memory && was_file {
             self.remove_file(task);
         }
-        for old in index.insert(label, location) {
-            self.remove_file(old);
-        }
+        index.insert(label, location);
     }
 
     fn remove_file(&self, task: TaskId) {
         self.files.remove(&task.0);
         self.quorums.remove(&task.0);
+        self.room.measure(&self.path(&task));
     }
 
-    /// Stores the witness that an audit of `outcome` needs. The witness is the concatenation of `pieces`.
+    /// Stores the witness that an audit of `outcome` needs. The witness is the concatenation of `pieces`,
+    /// and stays while the caller keeps the returned hold.
     ///
     /// # Errors
     /// Returns a [`StoreError`] if the write fails.
-    pub fn put_witness(&self, outcome: Digest, pieces: Vec<Bytes>) -> Result<(), StoreError> {
-        let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
-        index.witnesses.retain(|known| *known != outcome);
-        index.witnesses.push_back(outcome);
-        let excess = index.witnesses.len().saturating_sub(WITNESSES_MAX);
-        for replaced in index.witnesses.drain(..excess).chain([outcome]) {
-            self.witnesses.remove(&replaced);
-        }
-        drop(index);
-        self.witnesses.put(outcome, pieces).map_err(failed_in(&self.witnesses))
+    pub fn put_witness(&self, outcome: Digest, pieces: Vec<Bytes>) -> Result<RoomHold, StoreError> {
+        let failed = |source| StoreError { folder: self.witnesses.folder().to_owned(), source };
+        self.witnesses.put(outcome, pieces).map_err(failed)
     }
 
-    pub(crate) fn has_witness(&self, outcome: &Digest) -> bool {
-        self.witnesses.contains(outcome)
+    /// Holds what a coordinator may fetch for a ballot: its outcome if that is long, and the witness if the lease asks for
+    /// one. Returns `None` if one of them is gone.
+    pub(crate) fn hold_for(&self, vote: &BundleItem<Ballot>, wants_witness: bool) -> Option<Vec<RoomHold>> {
+        let Ballot { replica, digest, .. } = &vote.ballot;
+        let mut holds = Vec::new();
+        if vote.outcome.is_none() {
+            let hold = self.room.hold(self.path(&replica.task));
+            let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+            let stored = index.by_task.get(&replica.task).filter(|stored| stored.digest == *digest)?;
+            if matches!(stored.location, OutcomeLocation::File) && !hold.path().exists() {
+                return None;
+            }
+            holds.push(hold);
+        }
+        if wants_witness {
+            holds.push(self.witnesses.hold(digest)?);
+        }
+        Some(holds)
     }
 
     /// Returns the digest of the task's stored outcome.
@@ -305,7 +361,7 @@ impl BlobSource for OutcomeStore {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         let digest = match name {
             BlobName::Outcome(digest) => digest,
-            BlobName::Witness(outcome, _) => return self.witnesses.open(&outcome).await,
+            BlobName::Witness(outcome, _) => return self.witnesses.blob(&outcome).await,
             _ => {
                 return Ok(None);
             }
@@ -319,9 +375,8 @@ impl BlobSource for OutcomeStore {
 }
 
 impl OutcomeIndex {
-    /// Indexes an outcome and evicts the oldest ones beyond the limits. Returns the tasks whose files must be
-    /// removed.
-    fn insert(&mut self, label: OutcomeLabel, location: OutcomeLocation) -> Vec<TaskId> {
+    /// Indexes an outcome, and evicts the oldest ones in memory beyond the limits.
+    fn insert(&mut self, label: OutcomeLabel, location: OutcomeLocation) {
         let OutcomeLabel { task, digest, quorum } = label;
         let is_file = matches!(location, OutcomeLocation::File);
         self.bytes += location.bytes();
@@ -341,13 +396,6 @@ impl OutcomeIndex {
             let Some(oldest) = self.in_memory.pop_front() else { break };
             self.evict(&oldest);
         }
-        let mut removed = Vec::new();
-        while self.files.len() > FILES_MAX {
-            let Some(oldest) = self.files.pop_front() else { break };
-            self.evict(&oldest);
-            removed.push(oldest);
-        }
-        removed
     }
 
     fn queue(&mut self, is_file: bool) -> &mut VecDeque<TaskId> {
@@ -407,7 +455,7 @@ mod tests {
     #[test]
     fn an_outcome_is_found_by_its_digest_until_it_is_replaced() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
+        let store = OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("a fresh folder");
         for (wrong, right) in [(vec![1; 10], vec![2; 10]), (long(1), long(2)), (long(3), vec![4; 5])] {
             let before = put(&store, 7, &wrong);
             assert_eq!(get(&store, &before), Some(wrong));
@@ -421,7 +469,7 @@ mod tests {
     #[test]
     fn an_expensive_outcome_and_its_correction_are_stored_as_files() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
+        let store = OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("a fresh folder");
         let bytes = vec![1; INLINE_OUTCOME_BYTES_MAX + 1];
         store
             .put(label(task(1), Outcome::digest_of_bytes(&bytes)), OutcomeClass::Standalone, bytes)
@@ -429,15 +477,21 @@ mod tests {
         let right = vec![2; INLINE_OUTCOME_BYTES_MAX + 2];
         let accepted = Outcome::digest_of_bytes(&right);
         store.correct(label(task(1), accepted), LooseBlob::Memory(right.clone().into())).expect("room");
-        let again = OutcomeStore::open(folder.path(), true).expect("the same folder");
+        let again =
+            OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("the same folder");
         assert_eq!(get(&again, &accepted), Some(right));
     }
 
     #[test]
     fn long_outcomes_survive_a_restart() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let digest = put(&OutcomeStore::open(folder.path(), true).expect("a fresh folder"), 1, &long(5));
-        let store = OutcomeStore::open(folder.path(), true).expect("the same folder");
+        let digest = put(
+            &OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("a fresh folder"),
+            1,
+            &long(5),
+        );
+        let store =
+            OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("the same folder");
         assert_eq!(get(&store, &digest), Some(long(5)));
     }
 
@@ -458,34 +512,14 @@ mod tests {
         oldest
     }
 
-    #[tokio::test]
-    async fn witnesses_are_served_from_memory_or_a_file_and_the_oldest_are_evicted() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
-        let files = || fs::read_dir(folder.path().join("witnesses")).expect("the folder").count();
-        let outcome = |number: u8| Digest([number; 32]);
-        let length = async |number: u8| {
-            let blob = store.witnesses.open(&outcome(number)).await.expect("it is read");
-            blob.map(|blob| blob.length_bytes())
-        };
-        store.put_witness(outcome(0), vec![vec![1; WITNESS_MEMORY_BYTES_MAX - 8].into()]).expect("room");
-        store.put_witness(outcome(1), vec![vec![2; 16].into()]).expect("room on the disk");
-        assert_eq!((files(), length(0).await), (1, Some(WITNESS_MEMORY_BYTES_MAX as u64 - 8)));
-        store
-            .put_witness(outcome(1), vec![vec![3; 20].into(), vec![4; 12].into()])
-            .expect("room on the disk");
-        assert_eq!((files(), length(1).await), (1, Some(32)));
-        for number in 2..10 {
-            store.put_witness(outcome(number), vec![vec![number; 1].into()]).expect("room");
-        }
-        assert_eq!((length(0).await, length(1).await, length(2).await, files()), (None, None, Some(1), 0));
-    }
-
     #[test]
-    fn the_oldest_long_outcome_is_evicted() {
+    fn the_oldest_long_outcome_that_nobody_holds_is_evicted() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
-        let oldest = fill(&store, FILES_MAX + 1, ROW_OUTCOME_BYTES_MAX + 1);
+        let store = OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("a fresh folder");
+        let held = Outcome::digest_of_bytes(&long(1));
+        let _hold = store.put(label(task(255), held), OutcomeClass::Standalone, long(1)).expect("room");
+        let oldest = fill(&store, FILES_MAX, ROW_OUTCOME_BYTES_MAX + 1);
+        assert_eq!(get(&store, &held), Some(long(1)));
         assert_eq!(get(&store, &oldest), None);
         assert_eq!(fs::read_dir(folder.path().join("outcomes")).expect("the folder").count(), FILES_MAX);
     }
@@ -493,7 +527,7 @@ mod tests {
     #[test]
     fn the_memory_tier_is_bounded_in_bytes_and_writes_no_files() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
+        let store = OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("a fresh folder");
         let capacity = MEMORY_BYTES_MAX / ROW_OUTCOME_BYTES_MAX;
         let oldest = fill(&store, capacity, ROW_OUTCOME_BYTES_MAX);
         assert!(get(&store, &oldest).is_some());
@@ -505,7 +539,8 @@ mod tests {
     #[test]
     fn a_transient_worker_holds_long_outcomes_in_memory_while_they_fit() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = OutcomeStore::open(folder.path(), false).expect("a fresh folder");
+        let store =
+            OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), false).expect("a fresh folder");
         let files = || fs::read_dir(folder.path().join("outcomes")).expect("the folder").count();
         let index = |number: u8, length: usize| {
             let bytes = vec![number; length];

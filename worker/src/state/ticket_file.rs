@@ -6,7 +6,6 @@
 use std::{
     fs::{self, File},
     io::{self, Read as _, Write as _},
-    path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
 };
@@ -25,7 +24,7 @@ use wire::{
     unit::Unit,
 };
 
-use super::checkpoints::CheckpointAuthor;
+use super::{checkpoints::CheckpointAuthor, room::DiskRoom};
 
 /// The number in the name is the version of the format.
 const FILE_NAME: &str = "tickets.1";
@@ -69,19 +68,19 @@ pub(crate) struct StoredBallot {
 
 #[derive(Debug)]
 pub(crate) struct TicketFile {
-    state_dir: PathBuf,
+    room: Arc<DiskRoom>,
     hash_key: [u8; blake3::KEY_LEN],
 }
 
 impl TicketFile {
-    pub(crate) fn new(state_dir: &Path, author: CheckpointAuthor) -> Self {
+    pub(crate) fn new(room: Arc<DiskRoom>, author: CheckpointAuthor) -> Self {
         let hash_key = blake3::derive_key(HASH_CONTEXT, author.extension().as_bytes());
-        Self { state_dir: state_dir.to_owned(), hash_key }
+        Self { room, hash_key }
     }
 
     /// Returns no tickets if the file is missing, damaged or another author's.
     pub(crate) fn read(&self) -> StoredTickets {
-        let path = self.state_dir.join(FILE_NAME);
+        let path = self.room.state_dir().join(FILE_NAME);
         let Ok(file) = File::open(&path) else { return StoredTickets::default() };
         self.decode(file).unwrap_or_else(|| {
             warn!(path = %path.display(), "the stored tickets are not used: they are damaged, or of another worker or machine");
@@ -103,7 +102,7 @@ impl TicketFile {
 
     /// Replaces the file, or removes it if there are no tickets.
     fn write(&self, stored: &StoredTickets) -> io::Result<()> {
-        let path = self.state_dir.join(FILE_NAME);
+        let path = self.room.state_dir().join(FILE_NAME);
         if stored.tickets.is_empty() {
             return match fs::remove_file(path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -112,15 +111,15 @@ impl TicketFile {
         }
         let encoded = codec::encode(stored);
         let bytes = [blake3::keyed_hash(&self.hash_key, &encoded).as_bytes(), &encoded[..]].concat();
-        let unfinished = self.state_dir.join(UNFINISHED_NAME);
+        let unfinished = self.room.state_dir().join(UNFINISHED_NAME);
         let write = || {
             let mut file = File::create(&unfinished)?;
             file.write_all(&bytes)?;
             file.sync_all()
         };
-        write()?;
+        self.room.retry_while_full(bytes.len() as u64, write)?;
         system::files::rename(&unfinished, &path)?;
-        sync_directory(&self.state_dir)
+        sync_directory(self.room.state_dir())
     }
 }
 

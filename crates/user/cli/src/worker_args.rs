@@ -59,6 +59,10 @@ pub struct WorkerArgs {
     /// saves at every opportunity
     #[arg(long, env = "QUORATE_CHECKPOINT_EVERY", default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub checkpoint_every: Duration,
+    /// How much disk space the worker's answers, checkpoints and cached files may take. Beyond it, or on a
+    /// nearly full disk, the oldest are deleted. What a task still needs is kept, even beyond this size
+    #[arg(long, env = "QUORATE_WORKER_DISK_ROOM", default_value = "20GB", value_name = "SIZE")]
+    pub disk_room: ByteSize,
     /// How long the worker goes on with its tasks after SIGTERM, without taking new ones. Ctrl-C or a second
     /// SIGTERM stops it at once
     #[arg(long, env = "QUORATE_DRAIN_FOR", default_value = "20s", value_name = "DURATION", value_parser = humantime::parse_duration)]
