@@ -9,7 +9,8 @@
 //! | [`link`] | maintains the connection to the coordinator |
 //! | [`executor`] | computes leased tasks and audits |
 //! | [`placement`] | decides whether a card or the cores compute a task |
-//! | [`state`] | keeps outcomes, checkpoints and tickets on the disk, and bounds their room |
+//! | [`state`] | keeps outcomes, checkpoints and tickets on the disk |
+//! | [`room`] | bounds the disk space of all that a worker keeps |
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
 //! | [`card_processes`] | counts the processes of cards as a part of the worker |
 //! | `load` | measures how busy the cores and cards are |
@@ -38,6 +39,7 @@ pub mod machine;
 mod pieces;
 pub mod placement;
 pub mod programs;
+pub mod room;
 mod screening;
 pub mod service;
 pub mod state;

@@ -25,11 +25,9 @@ use wire::{
     message::BlobName,
 };
 use worker::{
+    room::DiskRoom,
     service::correction,
-    state::{
-        room::DiskRoom,
-        store::{OutcomeClass, OutcomeLabel, OutcomeStore},
-    },
+    state::store::{OutcomeClass, OutcomeLabel, OutcomeStore},
 };
 
 /// A mock coordinator that serves this certificate and this outcome for every request.

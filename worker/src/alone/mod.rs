@@ -49,10 +49,10 @@ use crate::{
         scan_memory::ScanMemory,
     },
     programs::{LocalPrograms, NoSandbox},
+    room::DiskRoom,
     state::{
         checkpoints::{CheckpointAuthor, CheckpointStore},
         long_outcome,
-        room::DiskRoom,
     },
 };
 

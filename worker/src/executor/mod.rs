@@ -76,11 +76,11 @@ use crate::{
     pieces::PieceCache,
     placement::Placer,
     programs,
+    room::RoomHold,
     screening::leased::{LeasedScreenings, NotScreened, ScreeningLease},
     state::{
         checkpoints::{CheckpointAuthor, CheckpointStore},
         long_outcome::{self, SHARE_BYTES},
-        room::RoomHold,
         store::{OutcomeClass, OutcomeLabel, OutcomeStore, StoreError},
     },
     turns::{self, Turn, Turns},

@@ -70,7 +70,8 @@ mod tests {
 
     use super::*;
 
-    fn fullest_hello(cores: usize) -> WorkerIntroduction {
+    /// `other_bytes` stands for a machine's cards, topology and capabilities.
+    fn fullest_hello(cores: usize, other_bytes: usize) -> WorkerIntroduction {
         let replica =
             ReplicaId { job: JobId([1; 16]), index: u64::MAX, task: TaskId::of_bytes(&[]), number: u32::MAX };
         let tickets = vec![SealedTicket(vec![7; TICKET_BYTES_MAX]); TICKETS_MAX];
@@ -79,7 +80,7 @@ mod tests {
                 .take(cores)
                 .map(|core| UnitIdentity { unit: Unit::Core(core), card: None })
                 .collect(),
-            name: "ada".to_owned(),
+            name: "a".repeat(other_bytes),
             engines: Vec::new(),
             build: WorkerConfig::build(),
             slots: 1,
@@ -101,9 +102,9 @@ mod tests {
 
     #[test]
     fn a_hello_fits_a_frame_and_keeps_its_tickets_on_the_largest_machine() {
-        assert_eq!(fullest_hello(128).resumes.len(), RESUMES_MAX);
-        let largest = fullest_hello(CORES_MAX);
-        assert!((TICKETS_MAX..RESUMES_MAX).contains(&largest.resumes.len()));
+        assert_eq!(fullest_hello(128, 1024).resumes.len(), RESUMES_MAX);
+        let largest = fullest_hello(CORES_MAX, 24 * 1024);
+        assert!((TICKETS_MAX..RESUMES_MAX).contains(&largest.resumes.len()), "{}", largest.resumes.len());
         assert_eq!(largest.continuity.tickets.len(), TICKETS_MAX);
     }
 }

@@ -29,7 +29,7 @@ use transport::{
 use wire::{digest::Digest, identity::SecretKey, limits::PIECE_BYTES_MAX, message::BlobName};
 
 use self::sharing::{PieceExchange, PieceOffer};
-use crate::state::room::{DiskRoom, RoomHold, WriteNeed};
+use crate::room::{DiskRoom, RoomHold, WriteNeed};
 
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);

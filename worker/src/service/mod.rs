@@ -57,10 +57,10 @@ use crate::{
     link::{self, LinkEvent},
     load::process::ProcessShare,
     machine::{gpus::Gpus, identity::MachineIdentity, memory},
+    room::{DiskRoom, RoomHold},
     state::{
         checkpoints::CheckpointAuthor,
         quarantine_mark::QuarantineMark,
-        room::{DiskRoom, RoomHold},
         store::{OutcomeStore, StoreError},
         ticket_file::{TicketFile, TicketWriter},
     },
@@ -448,7 +448,7 @@ impl Service {
             CoordinatorMessage::Avoid { units } => self.avoid(&units.into_iter().collect()),
             CoordinatorMessage::Quarantines { mark } => self.note_quarantines(mark),
             CoordinatorMessage::Pace { heartbeat_ms } => {
-                self.timers.set_pace(link::heartbeat_interval(heartbeat_ms))
+                self.timers.set_pace(link::heartbeat_interval(heartbeat_ms));
             }
         }
     }

@@ -31,11 +31,11 @@ use tracing::{debug, info, warn};
 use transport::directory::sync_directory;
 use wire::{formula::Formula, identity::NodeId, ids::TaskId};
 
-use super::{
-    history,
+use super::history;
+use crate::{
+    machine::identity::MachineIdentity,
     room::{DiskRoom, RoomHold, WriteNeed},
 };
-use crate::machine::identity::MachineIdentity;
 
 /// The default checkpoint interval: the maximum compute time that a crash may lose.
 pub const CHECKPOINT_EVERY_DEFAULT: Duration = Duration::from_secs(10);

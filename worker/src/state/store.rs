@@ -27,11 +27,8 @@ use wire::{
     message::BlobName,
 };
 
-use super::{
-    history, long_outcome,
-    room::{ANSWERS_FOLDER, DiskRoom, RoomHold, WriteNeed},
-    witnesses::WitnessStore,
-};
+use super::{history, long_outcome, witnesses::WitnessStore};
+use crate::room::{ANSWERS_FOLDER, DiskRoom, RoomHold, WriteNeed};
 
 /// The maximum number of outcomes on disk, unless more are held. A worker reads them all at its start.
 const FILES_MAX: usize = 256;
@@ -40,7 +37,7 @@ const MEMORY_MAX: usize = 16 * 1024;
 /// The maximum total size of the outcomes in memory.
 const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// An outcome that took this long is worth a file, which its ballot needs after a restart.
-const EXPENSIVE_FROM: Duration = Duration::from_secs(1);
+const EXPENSIVE_FROM: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub struct OutcomeStore {
@@ -69,6 +66,8 @@ pub struct OutcomeLabel {
 pub enum OutcomeClass {
     /// One of a job's many tasks, and cheap to recompute.
     OneOfMany,
+    /// One of a job's many tasks that has taken long. It stays in memory only if its file cannot be written.
+    SlowOfMany,
     /// A job's only task, or an expensive one.
     Standalone,
 }
@@ -77,10 +76,12 @@ impl OutcomeClass {
     /// Classifies the outcome of a task whose computation took `elapsed`.
     #[must_use]
     pub fn of(task: &Task, elapsed: Duration) -> Self {
-        if task.is_cheap_to_recompute() && elapsed < EXPENSIVE_FROM {
+        if !task.is_cheap_to_recompute() {
+            Self::Standalone
+        } else if elapsed < EXPENSIVE_FROM {
             Self::OneOfMany
         } else {
-            Self::Standalone
+            Self::SlowOfMany
         }
     }
 
@@ -88,7 +89,7 @@ impl OutcomeClass {
     fn memory_bytes_max(self) -> usize {
         match self {
             Self::OneOfMany => ROW_OUTCOME_BYTES_MAX,
-            Self::Standalone => INLINE_OUTCOME_BYTES_MAX,
+            Self::SlowOfMany | Self::Standalone => INLINE_OUTCOME_BYTES_MAX,
         }
     }
 }
@@ -194,23 +195,28 @@ impl OutcomeStore {
         outcome: impl Into<EncodedOutcome>,
     ) -> Result<Option<RoomHold>, StoreError> {
         let outcome = outcome.into();
-        if outcome.length_bytes() <= class.memory_bytes_max() || self.fits_in_memory(outcome.length_bytes()) {
-            // Drop the vector's spare capacity, which the memory limit does not count.
-            self.index_outcome(
-                label,
-                OutcomeLocation::Memory(outcome.into_bytes().into_boxed_slice().into()),
-            );
-            return Ok(None);
+        let length_bytes = outcome.length_bytes();
+        if length_bytes > class.memory_bytes_max() && !self.fits_in_memory(length_bytes) {
+            match self.write_file(label, &outcome) {
+                Err(_) if class == OutcomeClass::SlowOfMany && length_bytes <= ROW_OUTCOME_BYTES_MAX => {}
+                written => return written.map(Some),
+            }
         }
+        // Drop the vector's spare capacity, which the memory limit does not count.
+        self.index_outcome(label, OutcomeLocation::Memory(outcome.into_bytes().into_boxed_slice().into()));
+        Ok(None)
+    }
+
+    fn write_file(&self, label: OutcomeLabel, outcome: &EncodedOutcome) -> Result<RoomHold, StoreError> {
         let hold = self.room.hold(self.path(&label.task));
         let write = || {
             let file = self.files.create_file()?;
-            long_outcome::write(&outcome, file.as_file())?;
+            long_outcome::write(outcome, file.as_file())?;
             Ok(file)
         };
         let written = self.room.write(outcome.length_bytes() as u64, WriteNeed::Required, write);
         self.put_file(label, LooseBlob::File(written.map_err(failed_in(&self.files))?))?;
-        Ok(Some(hold))
+        Ok(hold)
     }
 
     /// Returns whether a long outcome of `count` bytes may stay in memory. It must fit in half of the limit,
@@ -253,7 +259,7 @@ impl OutcomeStore {
         match outcome {
             LooseBlob::Memory(bytes) => self.put_bytes(&self.files, label.task, &bytes)?,
             file @ LooseBlob::File(_) => {
-                self.files.put_loose(label.task.0, file).map_err(failed_in(&self.files))?
+                self.files.put_loose(label.task.0, file).map_err(failed_in(&self.files))?;
             }
         }
         self.room.measure(hold.path());
@@ -493,6 +499,22 @@ mod tests {
         let store =
             OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("the same folder");
         assert_eq!(get(&store, &digest), Some(long(5)));
+    }
+
+    #[test]
+    fn a_slow_outcome_of_many_is_a_file_unless_none_can_be_written() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let open = || OutcomeStore::open(DiskRoom::new(folder.path(), u64::MAX), true).expect("a folder");
+        let bytes = vec![1; ROW_OUTCOME_BYTES_MAX];
+        let digest = Outcome::digest_of_bytes(&bytes);
+        open().put(label(task(1), digest), OutcomeClass::SlowOfMany, bytes.clone()).expect("room");
+        let store = open();
+        assert_eq!(get(&store, &digest).as_ref(), Some(&bytes));
+        let outcomes = folder.path().join(ANSWERS_FOLDER);
+        fs::remove_dir_all(&outcomes).and_then(|()| fs::write(&outcomes, "no folder")).expect("writable");
+        assert!(store.put(label(task(2), digest), OutcomeClass::Standalone, bytes.clone()).is_err());
+        store.put(label(task(2), digest), OutcomeClass::SlowOfMany, bytes.clone()).expect("memory");
+        assert_eq!(get(&store, &digest), Some(bytes));
     }
 
     /// Stores `count` distinct outcomes of `length` bytes, and returns the digest of the first.

@@ -24,7 +24,8 @@ use wire::{
     unit::Unit,
 };
 
-use super::{checkpoints::CheckpointAuthor, room::DiskRoom};
+use super::checkpoints::CheckpointAuthor;
+use crate::room::DiskRoom;
 
 /// The number in the name is the version of the format.
 const FILE_NAME: &str = "tickets.1";

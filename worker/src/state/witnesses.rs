@@ -13,7 +13,7 @@ use tempfile::NamedTempFile;
 use transport::blob::Blob;
 use wire::digest::Digest;
 
-use super::room::{DiskRoom, RoomHold, WriteNeed};
+use crate::room::{DiskRoom, RoomHold, WriteNeed};
 
 /// The maximum number of witnesses that nobody holds. Each is several times the size of its outcome, and is requested soon or
 /// never.

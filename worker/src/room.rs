@@ -28,7 +28,7 @@ use system::files::{DiskSpace, disk_space};
 use tracing::{debug, warn};
 
 /// The folder of the answers, in the state directory.
-pub(super) const ANSWERS_FOLDER: &str = "outcomes";
+pub(crate) const ANSWERS_FOLDER: &str = "outcomes";
 /// An item is recent for this long after its last use, or after the worker's start. A coordinator fetches an answer soon
 /// after it has counted the ballot, and leases a checkpoint's task soon after the worker has joined.
 pub const RECENT_FOR: Duration = Duration::from_mins(5);
