@@ -329,8 +329,8 @@ fn uncounted_ballots_are_cast_again_after_a_restart_and_answer_a_new_leader() {
     assert_eq!(session.answer(&short).as_ref(), Ok(&ballots[0]));
     assert_eq!(session.compute(&lease(LONG, 100)).digest, ballots[1].digest);
     assert!(session.has_outcome(ballots[1].digest));
-    let log = stop(worker);
-    assert!(!log.contains(COMPUTATION_BEGINS), "{log}");
+    let printed = stop(worker);
+    assert!(!printed.contains(COMPUTATION_BEGINS), "{printed}");
 }
 
 #[test]
