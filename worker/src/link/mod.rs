@@ -4,13 +4,12 @@
 //! serves blob requests, and notifies the service when it goes up or down. In a coordinator group, it
 //! connects to the leader and follows leadership changes.
 
+mod hello;
 mod known_coordinator;
 mod own_peer;
 
 use std::{sync::Arc, time::Duration};
 
-use job::{capability::SANDBOX, task::worker_capabilities};
-use screening::machine::cores;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -21,17 +20,13 @@ use transport::{
     task,
 };
 use wire::{
-    ballot::ReplicaId,
     identity::SecretKey,
     limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, PEER_QUEUE_MAX},
-    message::{CoordinatorMessage, Hello, Introduction, Welcome, WorkerIntroduction, WorkerMessage},
+    message::{CoordinatorMessage, Welcome, WorkerMessage},
 };
 
-use crate::{
-    config::{WorkerConfig, threads_available},
-    machine::memory,
-    state::store::OutcomeStore,
-};
+pub use self::hello::Resumption;
+use crate::{config::WorkerConfig, state::store::OutcomeStore};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum time that the coordinator may take to respond to a hello.
@@ -40,8 +35,8 @@ const WELCOME_TIMEOUT: Duration = Duration::from_secs(10);
 /// An event from the link to the service.
 #[derive(Debug)]
 pub enum LinkEvent {
-    /// The link is about to send a hello, and requests the list of replicas that the worker resumes.
-    Introducing(oneshot::Sender<Vec<ReplicaId>>),
+    /// The link is about to send a hello, and asks what the worker resumes.
+    Introducing(oneshot::Sender<Resumption>),
     /// The coordinator has admitted the worker.
     Up {
         /// Messages to the coordinator.
@@ -57,6 +52,11 @@ pub enum LinkEvent {
     Down,
     /// The coordinator has refused the worker permanently.
     Refused(String),
+}
+
+/// Returns the interval of heartbeats that a coordinator asks for, within the protocol's limits.
+pub(crate) fn heartbeat_interval(heartbeat_ms: u64) -> Duration {
+    Duration::from_millis(heartbeat_ms.clamp(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX))
 }
 
 /// Keeps the worker connected until `stop` is cancelled or the coordinator refuses it permanently.
@@ -91,10 +91,8 @@ async fn stay_connected(
     let mut has_joined = known_coordinator::is_known(&config).await;
     let mut last_logged = String::new();
     loop {
-        let attempt = tokio::select! {
-            () = stop.cancelled() => return,
-            attempt = run_session(&mut endpoints, &mut config, &mut group, &key, &store, &events, &stop) => attempt,
-        };
+        let attempt =
+            run_session(&mut endpoints, &mut config, &mut group, &key, &store, &events, &stop).await;
         match attempt {
             _ if stop.is_cancelled() => return,
             SessionEnd::Stopped => return,
@@ -280,14 +278,16 @@ async fn run_session(
     if group.watch.is_none() && group.ways_in.are_several(&config.coordinator.address) {
         group.start_watch(config, key);
     }
-    let LeaderAddress { address, term } = match group.leader(config).await {
-        Ok(found) => found,
-        Err(failed) => return failed,
+    let LeaderAddress { address, term } = match stop.run_until_cancelled(group.leader(config)).await {
+        Some(Ok(found)) => found,
+        Some(Err(failed)) => return failed,
+        None => return SessionEnd::Stopped,
     };
     let ways_in = group.ways_in.clone();
     let joined = tokio::select! {
         joined = join(endpoints, config, &address, key, &ways_in, events) => joined,
         () = group.newer_than(term) => return SessionEnd::LeaderChanged,
+        () = stop.cancelled() => return SessionEnd::Stopped,
     };
     let joined = match joined {
         Ok(joined) => joined,
@@ -305,7 +305,7 @@ async fn run_session(
             return SessionEnd::LeaderChanged;
         }
     };
-    let Joined { connection, stream, operator, heartbeat_ms, coordinators } = joined;
+    let Joined { connection, mut stream, operator, heartbeat_ms, coordinators } = joined;
     // Track even a group of one, because it may gain members.
     if !coordinators.is_empty()
         && (group.watch.is_none() || coordinators.join(",") != config.coordinator.address)
@@ -317,14 +317,14 @@ async fn run_session(
     known_coordinator::record(config, ways_in.roster()).await;
     info!(coordinator = %address, %operator, "joined");
     let (outbox, messages) = mpsc::channel(PEER_QUEUE_MAX);
-    let heartbeat = Duration::from_millis(heartbeat_ms.clamp(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX));
+    let heartbeat = heartbeat_interval(heartbeat_ms);
     let up = LinkEvent::Up { outbox, connection: connection.clone(), operator, heartbeat };
     if events.send(up).await.is_err() {
         return SessionEnd::Stopped;
     }
     let reason = tokio::select! {
-        reason = read_messages(stream.reader, events) => reason,
-        written = write_messages(stream.writer, messages) => {
+        reason = read_messages(&mut stream.reader, events) => reason,
+        written = write_messages(&mut stream.writer, messages) => {
             let Err(reason) = written else {
                 connection.close(CloseCode::Finished, "the worker joins again");
                 return SessionEnd::Rejoining;
@@ -337,11 +337,13 @@ async fn run_session(
             connection.close(CloseCode::Finished, "another coordinator leads");
             return SessionEnd::LeaderChanged;
         }
-        () = stop.cancelled() => {
-            connection.close_and_flush(CloseCode::ShuttingDown, "the worker stops").await;
-            return SessionEnd::Stopped;
-        }
+        () = stop.cancelled() => String::new(),
     };
+    if stop.is_cancelled() {
+        // The stream stays open until then, so that the coordinator can tell this end from a crash.
+        connection.close_and_flush(CloseCode::ShuttingDown, "the worker stops").await;
+        return SessionEnd::Stopped;
+    }
     let ended = connection.close_reason();
     // Close the connection explicitly, or the coordinator would probe it before accepting the reconnect.
     connection.close(CloseCode::Finished, "the worker joins again");
@@ -362,7 +364,6 @@ async fn join(
     ways_in: &WaysIn,
     events: &mpsc::Sender<LinkEvent>,
 ) -> Result<Joined, (SessionEnd, Vec<String>)> {
-    let coordinator = &config.coordinator;
     let connection_config = &config.connection;
     let without_redirect = |attempt| (attempt, Vec::new());
     let connected =
@@ -383,28 +384,12 @@ async fn join(
         }
         _ => without_redirect(SessionEnd::Failed { reason, kind: JoinFailure::Transient }),
     };
-    let (reply, resumes) = oneshot::channel();
+    let (reply, resumption) = oneshot::channel();
     if events.send(LinkEvent::Introducing(reply)).await.is_err() {
         return Err(without_redirect(SessionEnd::Stopped));
     }
-    let hello = Hello::new(
-        coordinator.credential.clone(),
-        Introduction::Worker(WorkerIntroduction {
-            units: config.units(),
-            name: config.name.clone(),
-            engines: config.engines(),
-            build: WorkerConfig::build(),
-            slots: config.slots(),
-            resumes: resumes.await.unwrap_or_default(),
-            memory_bytes: memory::available_bytes(threads_available()),
-            capabilities: worker_capabilities(config.sandboxes.is_some().then_some(&SANDBOX).as_slice()),
-            wrong_cards: config.gpus.wrong_cards(),
-            drops_caches: true,
-            continuity: wire::message::WorkerContinuity::default(),
-            topology: cores::topology().clone(),
-        }),
-    );
-    let mut stream = match connection.open_stream(&Opening::Control(hello)).await {
+    let opening = hello::opening(config, resumption.await.unwrap_or_default());
+    let mut stream = match connection.open_stream(&opening).await {
         Ok(stream) => stream,
         Err(error) => return Err(failed(error.to_string())),
     };
@@ -425,7 +410,7 @@ async fn join(
     }
 }
 
-async fn read_messages(mut reader: FrameReader, events: &mpsc::Sender<LinkEvent>) -> String {
+async fn read_messages(reader: &mut FrameReader, events: &mpsc::Sender<LinkEvent>) -> String {
     loop {
         match reader.next::<CoordinatorMessage>().await {
             Ok(Some(message)) => {
@@ -441,7 +426,7 @@ async fn read_messages(mut reader: FrameReader, events: &mpsc::Sender<LinkEvent>
 
 /// Returns `Ok` when the service has dropped its outbox.
 async fn write_messages(
-    mut writer: FrameWriter,
+    writer: &mut FrameWriter,
     mut messages: mpsc::Receiver<WorkerMessage>,
 ) -> Result<(), String> {
     while let Some(message) = messages.recv().await {
