@@ -122,36 +122,40 @@ impl Machine {
     /// Returns whether an open task must end without a winner, because it is at fault.
     pub(super) fn is_at_fault(&mut self, task: TaskKey) -> bool {
         let Some(tally) = self.jobs.tally(task).filter(|tally| tally.trial().is_none()) else { return false };
-        let is_running = tally.outstanding().any(|(_, issued)| issued.is_awaited());
-        if tally.is_hopeless() {
-            return !is_running;
+        if !tally.failures().is_empty() {
+            // The last worker that could take the task may leave.
+            self.schedule.watch(task);
+            self.check_job_failures(task);
+            self.settle_for_few_failures(task);
         }
-        if tally.failures().is_empty() {
-            return false;
-        }
+        let Some(job) = self.jobs.get(&task.job) else { return false };
+        let Some(tally) = job.tally(task.index) else { return false };
         if self.should_fall_back(tally) {
             return true;
         }
-        // The last worker that could take the task may leave.
-        self.schedule.watch(task);
-        self.check_job_failures(task);
-        let Some(job) = self.jobs.get(&task.job) else { return false };
-        let Some(tally) = job.tally(task.index) else { return false };
+        if tally.is_hopeless() {
+            return !tally.outstanding().any(|(_, issued)| issued.is_awaited());
+        }
         // A ballot shows that the task can be computed, and fewer workers than a quorum may all be faulty.
-        if !tally.ballots().is_empty()
+        if tally.unexpected_failures() < tally.rules().acceptance.quorum
+            || !tally.ballots().is_empty()
             || tally.outstanding().next().is_some()
-            || tally.unexpected_failures() < tally.rules().acceptance.quorum
         {
             return false;
-        }
-        let has_all_seats_failed = tally.unexpected_failures() >= tally.rules().seats;
-        if has_all_seats_failed && (tally.has_fallback || job.failing_workers.is_everybody()) {
-            return true;
         }
         let is_untried = |id: &NodeId| tally.may_ask(id);
         let prospect = self.prospect(job, tally, tally.failures().len(), is_untried);
         self.await_prospect(task, prospect);
         prospect == Prospect::Nobody
+    }
+
+    /// Lets a task end after a few failures if its job fails everywhere, or has another way.
+    fn settle_for_few_failures(&mut self, task: TaskKey) {
+        let Some(job) = self.jobs.get_mut(&task.job) else { return };
+        let fails_everywhere = job.failing_workers.is_everybody();
+        if let Some(tally) = job.tallies.get_mut(task.index).filter(|tally| fails_everywhere || tally.has_fallback) {
+            tally.settle_for_few_failures();
+        }
     }
 
     /// Notes if every worker has failed some task of the job.

@@ -23,8 +23,10 @@ const OPEN_FORFEITS_MAX: usize = 2;
 
 /// A new leader deals heavy tasks when no further worker has returned for this time.
 const ROLL_CALL_QUIET_MS: u64 = 3000;
-/// It waits at most this long, which is longer than a worker waits between two attempts to connect.
-const ROLL_CALL_MS_MAX: u64 = 15_000;
+/// It waits this long for the first, which is longer than a worker waits between two attempts to connect.
+const ROLL_CALL_FIRST_MS: u64 = 15_000;
+/// It waits at most this long in all. Tens of thousands of workers need that time to connect.
+const ROLL_CALL_MS_MAX: u64 = 120_000;
 
 /// The time in which a new leader hears from its workers. If it dealt at once, it would give running tasks to others.
 #[derive(Debug)]
@@ -58,9 +60,9 @@ impl Machine {
         for id in &jobs {
             self.jobs.get_mut(id).into_iter().for_each(|job| job.is_held = true);
         }
-        let ends_ms = self.now_ms + ROLL_CALL_MS_MAX;
-        self.roll_call =
-            (!jobs.is_empty()).then_some(RollCall { jobs, missing, ends_ms, ends_ms_max: ends_ms });
+        let ends_ms = self.now_ms + ROLL_CALL_FIRST_MS;
+        let ends_ms_max = self.now_ms + ROLL_CALL_MS_MAX;
+        self.roll_call = (!jobs.is_empty()).then_some(RollCall { jobs, missing, ends_ms, ends_ms_max });
     }
 
     pub(super) fn answer_roll_call(&mut self, worker: &NodeId) {

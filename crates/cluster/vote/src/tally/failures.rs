@@ -36,6 +36,8 @@ pub(super) struct Failures {
     unexpected: u32,
     /// The failures by workers that have completed another task since.
     confirmed: u32,
+    /// Whether the failures so far are enough, unless a replica that is still running succeeds.
+    are_enough: bool,
 }
 
 impl Tally {
@@ -62,6 +64,11 @@ impl Tally {
     /// Notes that a worker that has failed this task has completed another one.
     pub(crate) fn confirm_failure(&mut self) {
         self.failures.confirmed += 1;
+    }
+
+    /// Asks no further worker if as many have failed as the vote has seats.
+    pub(crate) fn settle_for_few_failures(&mut self) {
+        self.failures.are_enough = self.failures.unexpected >= self.rules.seats.max(self.rules.acceptance.quorum);
     }
 
     /// Records that a worker has too little memory. That is no failure: the task waits for a larger worker.
@@ -111,7 +118,9 @@ impl Tally {
 
     /// Returns whether the task is at fault, so that no further worker is asked.
     pub(crate) fn is_hopeless(&self) -> bool {
-        self.failures.confirmed >= self.rules.seats_max || self.victims().is_some()
+        self.failures.confirmed >= self.rules.seats_max
+            || self.failures.are_enough && self.ballots.is_empty()
+            || self.victims().is_some()
     }
 
     /// Returns whether so many auditors have failed that the trial is given up.

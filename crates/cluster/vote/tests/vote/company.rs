@@ -91,7 +91,7 @@ fn a_worker_that_pretends_progress_does_not_hold_a_task() {
     let [honest, pretender] = cluster.busy()[..] else { panic!("a quorum begins") };
     cluster.pass_s(10, |_, second| 99 * second);
     cluster.answer(honest);
-    cluster.pass_s(60, |worker, second| if worker == pretender { 990 + second / 30 } else { 10 * second });
+    cluster.pass_s(360, |worker, second| if worker == pretender { 990 + second / 30 } else { 10 * second });
     let company = cluster.busy().into_iter().find(|worker| *worker != pretender).expect("it has company");
     cluster.answer(company);
     assert!(cluster.is_accepted(0));

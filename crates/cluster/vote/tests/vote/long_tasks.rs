@@ -135,7 +135,7 @@ impl LongCluster {
                 Output::Cancel { worker, replica } => cancels.push((number(worker), replica)),
                 Output::Announce { index, verdict, .. } => drop(self.verdicts.insert(index, verdict)),
                 Output::Pace { worker, heartbeat_ms } => {
-                    drop(self.paces_ms.insert(number(worker), heartbeat_ms))
+                    self.paces_ms.insert(number(worker), heartbeat_ms);
                 }
                 Output::Record(entry) => self.records.push(*entry),
                 _ => {}
