@@ -473,6 +473,7 @@ impl CoordinatorConfig {
                 term: view.term,
                 coordinators,
                 is_superseded: false,
+                is_crowded: false,
             };
             let has_changed = role.leader_status != leader_status || role.leader != leader;
             role.leader_status = leader_status;

@@ -222,7 +222,8 @@ impl Acceptor {
         let mut role = self.role.clone();
         loop {
             let leader_status = role.borrow_and_update().leader_status.clone();
-            if stream.writer.send(&leader_status).await.is_err() {
+            let sent = LeaderStatus { is_crowded: connection.is_in_crowd(), ..leader_status.clone() };
+            if stream.writer.send(&sent).await.is_err() {
                 return;
             }
             let has_changed = |role: &CoordinatorRole| role.leader_status != leader_status;

@@ -248,7 +248,10 @@ pub fn requests() -> Vec<Request> {
 #[must_use]
 pub fn leader_statuses() -> Vec<LeaderStatus> {
     let coordinators = vec!["a:1".to_owned(), "b:2".to_owned()];
-    vec![LeaderStatus::default(), LeaderStatus { leads: true, term: 3, coordinators, is_superseded: false }]
+    vec![
+        LeaderStatus::default(),
+        LeaderStatus { leads: true, term: 3, coordinators, is_superseded: false, is_crowded: true },
+    ]
 }
 
 #[must_use]

@@ -1,6 +1,16 @@
 //! Configures the timeouts and resource limits of connections and listeners.
 //!
 //! The defaults suit a cluster on the internet. Tests shorten the timeouts.
+//!
+//! # Patient connections
+//!
+//! Keep-alives would be most of what an idle worker costs its coordinator, and QUIC cannot change their interval on a live
+//! connection. So each side chooses at the handshake whether it is *patient*, with rare keep-alives and a long idle timeout.
+//! A worker always is. A listener is patient once it has [`ListenerConfig::crowd_min`] connections.
+//!
+//! The shorter idle timeout applies to both sides, and the keep-alives of one side suffice. A connection is therefore
+//! patient only if both sides are, and neither needs to know what the other has chosen. A patient side's keep-alive is due no
+//! earlier than the other side's idle timeout, so it never prolongs the wait for a dead peer.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -65,6 +75,20 @@ impl ConnectionConfig {
     pub fn with_certificates(certificates: Option<CertificateFiles>) -> Self {
         Self { certificates, ..Self::default() }
     }
+
+    /// Returns this configuration for a node that opens a patient connection. By default it sends a keep-alive after 10
+    /// seconds, and gives up after 30, but only if the listener is crowded.
+    #[must_use]
+    pub fn patient(&self) -> Self {
+        Self { keep_alive: self.idle_timeout, idle_timeout: 3 * self.idle_timeout, ..self.clone() }
+    }
+
+    /// Like [`Self::patient`], for the listener. It waits a little longer, so that the keep-alives of the two sides do
+    /// not cross.
+    pub(crate) fn patient_listener(&self) -> Self {
+        let patient = self.patient();
+        Self { keep_alive: patient.keep_alive + self.keep_alive, ..patient }
+    }
 }
 
 impl Default for ConnectionConfig {
@@ -125,6 +149,8 @@ pub struct ListenerConfig {
     /// The maximum number of connections. Further peers are refused with the reason that the listener is
     /// full.
     pub connections_max: usize,
+    /// A listener with this many connections is crowded, and accepts further ones as [patient](ConnectionConfig::patient).
+    pub crowd_min: usize,
 }
 
 /// The initial stream limit for a listener's peers. Each allowed stream costs memory on every connection, and
@@ -150,6 +176,7 @@ impl Default for ListenerConfig {
             handshakes_max: 64,
             handshake_time_slice: Duration::from_millis(500),
             connections_max: WORKERS_MAX + CLIENTS_MAX,
+            crowd_min: 64,
         }
     }
 }

@@ -184,14 +184,33 @@ pub async fn connect_with(
 /// Reusable QUIC endpoints for a node that reconnects repeatedly. Each attempt binds a new socket, because
 /// the route may have changed, but reuses QUIC's 3 MB receive buffer. Otherwise a thousand workers in one
 /// process would all zero new buffers at once.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub struct ClientEndpoints {
     v4: Option<Endpoint>,
     v6: Option<Endpoint>,
+    /// Takes the place of the others, and keeps its socket.
+    shared: Option<Endpoint>,
 }
 
 impl ClientEndpoints {
+    /// Binds one socket at `local`, which the connections of all clones share. One process can thus play thousands of
+    /// nodes. Must be called within a tokio runtime.
+    ///
+    /// # Errors
+    /// Fails if the socket cannot be bound.
+    pub fn on_one_socket(local: SocketAddr) -> io::Result<Self> {
+        let socket = UdpSocket::bind(local)?;
+        crate::port::enlarge_buffers(&socket);
+        let socket = counted_udp(socket)?;
+        let endpoint =
+            Endpoint::new_with_abstract_socket(endpoint_config(), None, socket, Arc::new(TokioRuntime))?;
+        Ok(Self { shared: Some(endpoint), ..Self::default() })
+    }
+
     fn endpoint_for(&mut self, target: &SocketAddr) -> io::Result<Endpoint> {
+        if let Some(shared) = &self.shared {
+            return Ok(shared.clone());
+        }
         let (cached, local) = match target {
             SocketAddr::V4(_) => (&mut self.v4, SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))),
             SocketAddr::V6(_) => (&mut self.v6, SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0))),
@@ -260,7 +279,8 @@ async fn over_udp(
     let connected = first_of(attempts.collect::<Result<_, ConnectError>>()?, deadline).await;
     if matches!(connected, Err(Some(ConnectError::Failed { .. }))) {
         // The local endpoint may be the cause, so discard it.
-        *endpoints = ClientEndpoints::default();
+        endpoints.v4 = None;
+        endpoints.v6 = None;
     }
     connected
 }

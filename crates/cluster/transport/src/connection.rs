@@ -53,8 +53,14 @@ struct ConnectionInner {
     peer: NodeId,
     opening_timeout: Duration,
     fetches: Semaphore,
-    /// The connection's slot in the listener, released when the last handle is dropped.
-    _slot: Option<OwnedSemaphorePermit>,
+    /// `None` if this side has opened the connection.
+    slot: Option<ListenerSlot>,
+}
+
+/// A connection's slot in the listener, released when the last handle is dropped.
+pub(crate) struct ListenerSlot {
+    pub(crate) _permit: OwnedSemaphorePermit,
+    pub(crate) is_in_crowd: bool,
 }
 
 /// A handle that does not keep its connection open.
@@ -73,7 +79,7 @@ impl Connection {
         carrier: Option<Carrier>,
         peer: NodeId,
         config: &ConnectionConfig,
-        slot: Option<OwnedSemaphorePermit>,
+        slot: Option<ListenerSlot>,
     ) -> Self {
         let fetches = Semaphore::new(FETCHES_MAX);
         let opening_timeout = config.opening_timeout;
@@ -84,7 +90,7 @@ impl Connection {
             peer,
             opening_timeout,
             fetches,
-            _slot: slot,
+            slot,
         });
         let connection = Self { shared };
         if let Some(carrier) = &connection.shared.carrier {
@@ -130,6 +136,13 @@ impl Connection {
     #[must_use]
     pub fn is_over_tcp(&self) -> bool {
         self.shared.carrier.is_some()
+    }
+
+    /// Returns whether a crowded listener has accepted the connection. That listener is
+    /// [patient](ConnectionConfig::patient) with it.
+    #[must_use]
+    pub fn is_in_crowd(&self) -> bool {
+        self.shared.slot.as_ref().is_some_and(|slot| slot.is_in_crowd)
     }
 
     /// Returns the path MTU discovered so far for outgoing datagrams.

@@ -3,6 +3,9 @@
 //! The watch stays connected to every coordinator. A new leader can therefore announce itself at once,
 //! without the node waiting for the old leader's connection to time out.
 //!
+//! The keep-alives of these connections also reveal a coordinator that has restarted, so the watch is
+//! [patient](ConnectionConfig::patient) only with a coordinator that says that it is crowded.
+//!
 //! In a cluster of peers, the coordinators also offer their roster on these connections. While no leader is known, the watch
 //! tries the members of the newest roster, and asks its spares for a newer one ([`crate::gossip`]).
 
@@ -26,7 +29,7 @@ use wire::{
 
 pub use crate::address_list::addresses;
 use crate::{
-    Backoff, ClientEndpoints, ConnectError, ConnectionConfig, Opening,
+    Backoff, ClientEndpoints, CloseCode, ConnectError, ConnectionConfig, Opening,
     address_list::udp_of,
     awaited::{NoLeader, RollCall},
     connect_from,
@@ -424,9 +427,10 @@ impl GroupWatcher {
         let mut spare_pause = Backoff::between_ms(SPARE_PAUSE_MS_MIN, SPARE_PAUSE_MS_MAX);
         // The key of another cluster's node, which is asked only once.
         let mut foreign = None;
+        let mut is_crowded = false;
         loop {
             let began = Instant::now();
-            let ended = self.listen_once(&mut endpoints, &address, &sender).await;
+            let ended = self.listen_once(&mut endpoints, &address, &sender, &mut is_crowded).await;
             let mut contact = Contact::Unknown;
             if let Some(ConnectError::WrongKey { shown, .. }) = ended
                 && foreign != Some(shown)
@@ -455,31 +459,46 @@ impl GroupWatcher {
         }
     }
 
+    /// Forwards status updates until the coordinator is lost. Returns the reason if no connection was made.
+    ///
+    /// `is_crowded` is what the coordinator has said last. If it says otherwise, the watch replaces the connection, but
+    /// only once, because its own connections count towards the crowd.
     async fn listen_once(
         &self,
         endpoints: &mut ClientEndpoints,
         address: &str,
         sender: &mpsc::Sender<StatusUpdate>,
+        is_crowded: &mut bool,
     ) -> Option<ConnectError> {
         let Seeker { key, roster, config } = &self.seeker;
-        let connected =
-            connect_from(endpoints, key, roster.cluster(), address, CONNECT_TIMEOUT, config).await;
-        let connection = match connected {
-            Ok(connection) => connection,
-            Err(error) => return Some(error),
-        };
-        let protocol_version = PROTOCOL_VERSION;
-        let introduction = Introduction::LeaderWatch;
-        let hello = Hello { protocol_version, ..Hello::new(None, introduction) };
-        let mut stream = connection.open_stream(&Opening::Control(hello)).await.ok()?;
-        let statuses = async {
-            while let Ok(Some(status)) = stream.reader.next::<LeaderStatus>().await
-                && sender.send((address.to_owned(), Sighting::Status(status))).await.is_ok()
-            {}
-        };
-        tokio::select! {
-            () = statuses => {}
-            () = self.intake.take_from(&connection) => {}
+        for may_replace in [true, false] {
+            let is_patient = *is_crowded;
+            let config = if is_patient { config.patient() } else { config.clone() };
+            let connected =
+                connect_from(endpoints, key, roster.cluster(), address, CONNECT_TIMEOUT, &config).await;
+            let connection = match connected {
+                Ok(connection) => connection,
+                Err(error) => return Some(error),
+            };
+            let protocol_version = PROTOCOL_VERSION;
+            let introduction = Introduction::LeaderWatch;
+            let hello = Hello { protocol_version, ..Hello::new(None, introduction) };
+            let mut stream = connection.open_stream(&Opening::Control(hello)).await.ok()?;
+            let until_unsuitable = async {
+                loop {
+                    let status = stream.reader.next::<LeaderStatus>().await.ok()??;
+                    *is_crowded = status.is_crowded;
+                    sender.send((address.to_owned(), Sighting::Status(status))).await.ok()?;
+                    if may_replace && *is_crowded != is_patient {
+                        return Some(());
+                    }
+                }
+            };
+            tokio::select! {
+                unsuitable = until_unsuitable => unsuitable?,
+                () = self.intake.take_from(&connection) => return None,
+            }
+            connection.close_and_flush(CloseCode::Finished, "the watch changes its keep-alives").await;
         }
         None
     }
@@ -505,8 +524,7 @@ mod tests {
     use super::*;
 
     fn view_of(reports: &[(&str, Option<(bool, u64)>)]) -> GroupView {
-        let status =
-            |(leads, term)| LeaderStatus { leads, term, coordinators: Vec::new(), is_superseded: false };
+        let status = |(leads, term)| LeaderStatus { leads, term, ..LeaderStatus::default() };
         let statuses = reports.iter().map(|(address, reports)| ((*address).to_owned(), reports.map(status)));
         GroupView { statuses: statuses.collect(), ..GroupView::default() }
     }
@@ -528,7 +546,7 @@ mod tests {
     fn addresses_from_followers_are_used_until_the_leader_responds() {
         let status = |leads, coordinators: &[&str]| {
             let coordinators = coordinators.iter().map(|address| (*address).to_owned()).collect();
-            Some(LeaderStatus { leads, term: 1, coordinators, is_superseded: false })
+            Some(LeaderStatus { leads, term: 1, coordinators, ..LeaderStatus::default() })
         };
         let mut view = GroupView::default();
         view.statuses.insert("gone".to_owned(), None);
@@ -545,7 +563,7 @@ mod tests {
                 leads,
                 term,
                 coordinators: members.map(str::to_owned).into(),
-                is_superseded: false,
+                ..LeaderStatus::default()
             })
         };
         let mut view = GroupView { given: ["a", "b", "c"].map(str::to_owned).into(), ..GroupView::default() };

@@ -17,7 +17,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use quinn::{Endpoint, Incoming, ServerConfig, TokioRuntime};
+use quinn::{Endpoint, Incoming, ServerConfig, TokioRuntime, TransportConfig};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     task::{AbortHandle, JoinSet},
@@ -29,7 +29,7 @@ use wire::identity::{NodeId, SecretKey};
 use crate::{
     close::{CloseCode, ConnectionLost, truncated},
     config::{ListenerConfig, endpoint_config},
-    connection::{Connection, WeakConnection},
+    connection::{Connection, ListenerSlot, WeakConnection},
     key_proof,
     organisation::{CertificateFileError, CertificateFiles},
     port::UdpPort,
@@ -91,6 +91,8 @@ pub struct Listener {
     over_tcp: Vec<WeakConnection>,
     /// The configuration for new handshakes.
     server: Arc<ServerConfig>,
+    /// Replaces the transport settings of `server` while the listener is crowded.
+    patient: Arc<TransportConfig>,
     key: SecretKey,
     config: ListenerConfig,
     /// The modification times of the certificate files in use.
@@ -122,6 +124,7 @@ struct Established {
     /// `None` if the peer presented no Ed25519 key.
     peer: Option<NodeId>,
     remote_address: SocketAddr,
+    is_in_crowd: bool,
 }
 
 struct HandshakeFailed {
@@ -180,6 +183,7 @@ impl Listener {
             tcp,
             over_tcp: Vec::new(),
             server,
+            patient: Arc::new(config.connection.patient_listener().to_quinn()),
             key: key.clone(),
             config,
             certificates_modified,
@@ -327,14 +331,30 @@ impl Listener {
             && let Some(arrival) = self.waiting.pop_front()
         {
             let key = self.config.connection.certificates.is_some().then(|| self.key.clone());
-            let mut server = Arc::clone(&self.server);
-            if arrival.carrier.is_some() {
-                Arc::make_mut(&mut server).transport_config(tcp::transport_config(&self.config.connection));
-            }
+            let is_crowded = self.is_crowded();
+            let server = self.server_for(&arrival, is_crowded);
             let limit = self.config.handshake_timeout;
-            let handshake = self.handshakes.spawn(run_handshake(arrival, server, key, limit));
+            let handshake = self.handshakes.spawn(run_handshake(arrival, server, key, limit, is_crowded));
             self.by_age.push_back((Instant::now(), handshake));
         }
+    }
+
+    /// Counts the handshakes too, because many workers arrive at once after a restart.
+    fn is_crowded(&self) -> bool {
+        let slots = self.config.connections_max.min(Semaphore::MAX_PERMITS);
+        slots - self.slots.available_permits() + self.by_age.len() >= self.config.crowd_min
+    }
+
+    fn server_for(&self, arrival: &IncomingAttempt, is_crowded: bool) -> Arc<ServerConfig> {
+        let transport = match (arrival.carrier.is_some(), is_crowded) {
+            (false, false) => return Arc::clone(&self.server),
+            (false, true) => Arc::clone(&self.patient),
+            (true, false) => tcp::transport_config(&self.config.connection),
+            (true, true) => tcp::transport_config(&self.config.connection.patient_listener()),
+        };
+        let mut server = ServerConfig::clone(&self.server);
+        server.transport_config(transport);
+        Arc::new(server)
     }
 
     /// Returns when the oldest handshake's time slice expires, or `None` if no peer is waiting.
@@ -356,7 +376,7 @@ impl Listener {
 
     /// Assigns a slot to an established connection, or closes it if the last slot was taken in the meantime.
     fn admit(&mut self, established: Established) -> Option<Connection> {
-        let Established { connection, carrier, peer, remote_address } = established;
+        let Established { connection, carrier, peer, remote_address, is_in_crowd } = established;
         let Some(peer) = peer else {
             self.note_failure(&HandshakeFailed { remote_address, reason: HandshakeFault::NoKey });
             connection.close(CloseCode::BadInput.to_quinn(), b"the handshake showed no Ed25519 key");
@@ -370,9 +390,14 @@ impl Listener {
             return None;
         };
         self.statistics.accepted += 1;
+        let slot = ListenerSlot { _permit: slot, is_in_crowd };
         let connection = Connection::new(connection, carrier, peer, &self.config.connection, Some(slot));
         if connection.is_over_tcp() {
-            self.over_tcp.retain(|known| known.upgrade().is_some());
+            // A search for dropped connections at each arrival would take quadratic time.
+            if self.over_tcp.len() == self.over_tcp.capacity() {
+                self.over_tcp.retain(|known| known.upgrade().is_some());
+                self.over_tcp.reserve(self.over_tcp.len());
+            }
             self.over_tcp.push(connection.downgrade());
         }
         Some(connection)
@@ -416,6 +441,7 @@ async fn run_handshake(
     server: Arc<ServerConfig>,
     key: Option<SecretKey>,
     limit: Duration,
+    is_in_crowd: bool,
 ) -> Result<Established, HandshakeFailed> {
     let IncomingAttempt { incoming, carrier } = arrival;
     let remote_address = incoming.remote_address();
@@ -431,7 +457,7 @@ async fn run_handshake(
             }
             None => tls::peer_of(&connection),
         };
-        Ok(Established { connection, carrier: carrier.clone(), peer, remote_address })
+        Ok(Established { connection, carrier: carrier.clone(), peer, remote_address, is_in_crowd })
     };
     let established = async {
         let ended = Carrier::unless_ended(carrier.as_ref(), established).await;

@@ -26,6 +26,9 @@ pub struct LeaderStatus {
     /// Whether a later generation has replaced this coordinator's group, which therefore elects no leader.
     #[serde(default)]
     pub is_superseded: bool,
+    /// Whether the coordinator had so many connections when it accepted this one that it asks for rare keep-alives.
+    #[serde(default)]
+    pub is_crowded: bool,
 }
 
 /// A member's signature on a secret of the TLS session.

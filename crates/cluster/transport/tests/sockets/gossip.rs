@@ -76,6 +76,7 @@ impl Servers {
             term: 1,
             coordinators: vec![server.entry.address.clone()],
             is_superseded: false,
+            is_crowded: false,
         };
         let roster = server.roster.clone();
         let (hellos, received) = mpsc::channel(64);

@@ -5,6 +5,7 @@
 
 mod blobs;
 mod certificates;
+mod crowds;
 mod foreign;
 #[path = "../transport/frame_samples.rs"]
 mod frame_samples;
