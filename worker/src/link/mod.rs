@@ -363,7 +363,7 @@ async fn join(
     events: &mpsc::Sender<LinkEvent>,
 ) -> Result<Joined, (SessionEnd, Vec<String>)> {
     let coordinator = &config.coordinator;
-    let connection_config = &config.connection;
+    let connection_config = &config.connection.patient();
     let without_redirect = |attempt| (attempt, Vec::new());
     let connected =
         connect_from(endpoints, key, ways_in.roster().cluster(), address, CONNECT_TIMEOUT, connection_config)
