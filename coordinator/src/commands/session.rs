@@ -48,17 +48,16 @@ impl Destination {
         let timeout = if is_group { GROUP_TIMEOUT } else { LOCAL_TIMEOUT };
         let workers = async {
             let client = Client::connect(&target).await?;
-            let workers = client.workers().await?;
-            Ok::<_, CommandError>((client, workers))
+            let connected = connected_workers(&client, is_group).await?;
+            Ok::<_, CommandError>((client, connected))
         };
         match tokio::time::timeout(timeout, workers).await {
-            Ok(Ok((client, workers))) if !workers.iter().any(|worker| worker.connected || is_group) => {
+            Ok(Ok((client, None))) => {
                 client.close().await;
                 Ok(Self::Embedded(Some(format!("the coordinator at {address} has no workers"))))
             }
-            Ok(Ok((client, workers))) => {
+            Ok(Ok((client, Some(connected)))) => {
                 if !quiet {
-                    let connected = workers.iter().filter(|worker| worker.connected).count();
                     eprintln!(
                         "asking the coordinator at {address}, which has {}",
                         number_of_workers(connected)
@@ -74,6 +73,18 @@ impl Destination {
             Err(_) => Ok(Self::Embedded(Some(format!("the coordinator at {address} does not answer")))),
         }
     }
+}
+
+/// Counts the connected workers. Returns `None` if none is connected, unless a group knows some that may return.
+async fn connected_workers(client: &Client, is_group: bool) -> Result<Option<usize>, CommandError> {
+    // The list of a large cluster would take longer than the probe may.
+    let counted = client.health().await.ok().and_then(|health| health.connected_workers);
+    if let Some(count @ 1..) = counted.and_then(|count| usize::try_from(count).ok()) {
+        return Ok(Some(count));
+    }
+    let workers = client.workers().await?;
+    let count = workers.iter().filter(|worker| worker.connected).count();
+    Ok((count > 0 || is_group && !workers.is_empty()).then_some(count))
 }
 
 /// Prints that an embedded cluster is starting, and why.

@@ -44,6 +44,7 @@ use wire::{
     digest::{Digest, Domain},
     expiry::ExpiryStatus,
     head::ProvenEntry,
+    health::Health,
     identity::NodeId,
     ids::JobId,
     limits::{ATTACHED_FILE_BYTES_MAX, FRAME_BATCH_BYTES_MAX, JOB_FILE_BYTES_MAX},
@@ -330,9 +331,7 @@ async fn handle_request(
             };
             return send_list(stream, others.peers().await, Response::Peers).await;
         }
-        Request::Health => {
-            Response::Health(shared.group.as_ref().map(|others| others.health().into()).unwrap_or_default())
-        }
+        Request::Health => Response::Health(Box::new(health(shared))),
         Request::HandOver(address) => {
             membership_response(group(shared).and_then(|group| group.hand_over(&address)))?
         }
@@ -528,6 +527,11 @@ async fn send_list<T: Serialize>(
         stream.writer.feed(&response(part)).await?;
     }
     Ok(stream.writer.finish().await?)
+}
+
+fn health(shared: &ServerContext) -> Health {
+    let measured = shared.group.as_ref().map(|others| others.health()).unwrap_or_default();
+    Health { connected_workers: (!shared.read_only).then(|| shared.worker_releases.total()), ..measured }
 }
 
 /// The sender of a [`Request::Submit`], and the fields that say how it is meant.

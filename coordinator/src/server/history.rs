@@ -182,6 +182,11 @@ impl WorkerReleases {
         CountedWorker(counts)
     }
 
+    /// Returns the number of connected workers.
+    pub(crate) fn total(&self) -> u64 {
+        self.counts().all.into_iter().map(u64::from).sum()
+    }
+
     pub(crate) fn counts(&self) -> ReleaseCounts {
         let load = |count: &Arc<AtomicU32>| count.load(Ordering::Relaxed);
         ReleaseCounts {

@@ -1,6 +1,9 @@
 //! Builds the statuses of cores and cards from the ledger's state, and from what only a leader knows.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Bound,
+};
 
 use record::state::{State, units::UnitRecord};
 use wire::{
@@ -26,10 +29,11 @@ pub(super) fn units<'a>(
     live_units: impl Fn(NodeId) -> LiveUnits<'a>,
 ) -> Vec<UnitStatus> {
     let members = state.members();
-    let is_wanted =
-        |worker: &NodeId| only.is_none_or(|only| only == *worker) && !members.unlisted.contains(worker);
+    let wanted = only
+        .map_or((Bound::Unbounded, Bound::Unbounded), |only| (Bound::Included(only), Bound::Included(only)));
+    let workers = members.workers.range(wanted).map(|(worker, _)| *worker);
     let mut statuses = Vec::new();
-    for worker in members.workers.keys().copied().filter(is_wanted) {
+    for worker in workers.filter(|worker| !members.unlisted.contains(worker)) {
         let live = live_units(worker);
         let listed = listed_units(state, worker, live);
         statuses.extend(listed.into_iter().map(|unit| status(state, worker, unit, live)));

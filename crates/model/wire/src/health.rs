@@ -57,6 +57,8 @@ pub struct Health {
     pub superseded: Option<String>,
     /// The forks that nobody has acknowledged.
     pub forks: Vec<ForkNotice>,
+    /// The number of connected workers. `None` from a follower, and up to version 0.5.
+    pub connected_workers: Option<u64>,
 }
 
 impl Health {

@@ -372,8 +372,8 @@ pub const SUSPICION_THRESHOLD_MAX: u8 = 16;
 /// The number of intervals between a worker's messages that the failure detector retains.
 pub const LIVENESS_WINDOW_MAX: usize = 64;
 
-/// The maximum number of workers connected to one coordinator.
-pub const WORKERS_MAX: usize = 4096;
+/// The number of workers for which one coordinator has room.
+pub const WORKERS_MAX: usize = 32 * 1024;
 /// A worker is disconnected once this many of its messages have been rejected. An honest worker may report
 /// all of its replicas late, so the limit is twice the number of replicas that a worker with the most slots
 /// can have in flight.
@@ -461,8 +461,9 @@ pub const WRONG_ROUNDS_REPORTED_MAX: usize = 4;
 pub const WORKLOAD_TASKS_MAX: usize = 1024;
 /// The maximum number of units with a record. Beyond it, the workers that were updated least recently lose theirs.
 pub const UNIT_RECORDS_MAX: usize = 512 * 1024;
-/// The maximum number of workers whose activity and recent dissents are kept.
-pub const REMEMBERED_WORKERS_MAX: usize = 2 * WORKERS_MAX;
+/// The maximum number of workers whose activity and recent dissents are kept. The state that follows from a ledger depends
+/// on it, so all versions must have the same.
+pub const REMEMBERED_WORKERS_MAX: usize = 8192;
 /// The number of hours in a worker's activity.
 pub const ACTIVITY_HOURS_MAX: usize = 48;
 /// The number of jobs in a worker's activity.

@@ -94,6 +94,8 @@ const CHUNK_BYTES_MAX: u64 = 256 * 1024;
 
 /// The maximum number of items that the client accepts in a list.
 const LIST_ITEMS_MAX: usize = 64 * 1024;
+/// The list of workers also has those that are gone.
+const WORKERS_LISTED_MAX: usize = 8 * wire::limits::WORKERS_MAX;
 
 /// Returns the state directory of a client that authenticates with a token.
 pub fn state_dir() -> PathBuf {
@@ -506,7 +508,7 @@ impl Client {
     /// # Errors
     /// As [`Client::request`].
     pub async fn workers(&self) -> Result<Vec<WorkerStatus>, CommandError> {
-        self.list(Request::Workers, |response| match response {
+        self.list_up_to(WORKERS_LISTED_MAX, Request::Workers, |response| match response {
             Response::Workers(workers) => Ok(workers),
             other => Err(other),
         })
