@@ -14,7 +14,7 @@ use wire::{
     identity::NodeId,
     message::Request,
     peer::RosterEntry,
-    status::{ClientStatus, WorkerStatus},
+    status::{ClientStatus, WorkerFailures, WorkerStatus},
 };
 
 use super::{session, unit_table};
@@ -100,6 +100,9 @@ fn print_workers(workers: &[WorkerStatus]) {
                 );
             }
         }
+        for line in failure_lines(worker.worker, worker.failing.as_ref()) {
+            println!("{:<10}{line}", "");
+        }
         unit_table::print_faulty_units(worker);
         if !worker.rates.is_empty() {
             println!("{:<10}rate: {}", "", rates_text(&worker.rates));
@@ -108,6 +111,15 @@ fn print_workers(workers: &[WorkerStatus]) {
             println!("{:<10}{line}", "");
         }
     }
+}
+
+/// Says why a worker keeps failing, and how its rest ends.
+fn failure_lines(worker: NodeId, failing: Option<&WorkerFailures>) -> Vec<String> {
+    let Some(failures) = failing else { return Vec::new() };
+    let remedy = failures.rest_ms.map(|_| {
+        format!("after a repair, restart the worker or run `coordinator readmit {}`", worker.short())
+    });
+    [failures.describe()].into_iter().chain(remedy).collect()
 }
 
 pub(super) async fn clients(arguments: Query) -> Result<ExitCode, CommandError> {
@@ -203,7 +215,7 @@ pub(super) async fn drain(arguments: OneWorker) -> Result<ExitCode, CommandError
 pub(super) async fn readmit(arguments: Readmit) -> Result<ExitCode, CommandError> {
     let OneWorker { worker, reach } = arguments.worker;
     let client = session::client(&reach).await?;
-    let WorkerStatus { worker, name, draining, standing, faulty_units, .. } =
+    let WorkerStatus { worker, name, draining, standing, faulty_units, failing, .. } =
         find_worker(&client, &worker).await?;
     if let Some(unit) = arguments.unit {
         client.request(Request::ReadmitUnit { worker, unit }).await?;
@@ -215,13 +227,18 @@ pub(super) async fn readmit(arguments: Readmit) -> Result<ExitCode, CommandError
     if draining {
         client.set(&ClusterSetting::Drained(worker), "").await?;
     }
-    if !draining || has_held_units || standing.iter().any(|engine| engine.quarantine.is_some()) {
+    let has_held_engine = standing.iter().any(|engine| engine.quarantine.is_some());
+    if !draining || has_held_units || has_held_engine || failing.is_some() {
         client.request(Request::Readmit(worker)).await?;
     }
     client.close().await;
     println!("worker {name} ({}) gets leases again", worker.short());
     if has_held_units {
         println!("its cores and cards are released from quarantine");
+    }
+    if let Some(failures) = failing {
+        let rest = if failures.rest_ms.is_some() { "its rest has ended, and " } else { "" };
+        println!("{rest}its failures are forgotten");
     }
     Ok(ExitCode::from(DONE))
 }
@@ -306,6 +323,23 @@ mod tests {
     fn lookup(text: &str) -> Result<u8, String> {
         let members = [member(0xad, "ada"), member(0xae, "bob"), member(0xbb, "bob"), member(0xcc, "")];
         find(text, members.into_iter()).map(|key| key.0[0]).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_failing_worker_has_its_reason_as_plain_text_and_a_remedy_while_it_rests() {
+        let worker = NodeId([0xab; 32]);
+        let once = WorkerFailures { tasks: 1, reason: "disk\x1b[2J\nfull".to_owned(), rest_ms: None };
+        assert_eq!(
+            failure_lines(worker, Some(&once)),
+            ["failed 1 task that others completed: disk [2J full"]
+        );
+        let resting = WorkerFailures { tasks: 3, reason: "disk full".to_owned(), rest_ms: Some(120_000) };
+        let expected = [
+            "failed 3 tasks that others completed, and rests for about 2 min: disk full",
+            "after a repair, restart the worker or run `coordinator readmit abababab`",
+        ];
+        assert_eq!(failure_lines(worker, Some(&resting)), expected);
+        assert!(failure_lines(worker, None).is_empty());
     }
 
     #[test]

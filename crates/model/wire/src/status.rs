@@ -269,7 +269,26 @@ pub struct WorkerFailures {
     pub rest_ms: Option<u64>,
 }
 
+impl WorkerFailures {
+    /// Says in one line what the worker does, as in `failed 3 tasks that others completed, and rests for about 2 min: no
+    /// space left on device`.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        let rest = self.rest_ms.map(|ms| format!(", and rests for {}", format_estimate(ms)));
+        let tasks = counted(self.tasks, "task");
+        // The reason comes from the worker.
+        let reason = self.reason.replace(char::is_control, " ");
+        format!("failed {tasks} that others completed{}: {reason}", rest.unwrap_or_default())
+    }
+}
+
 impl WorkerStatus {
+    /// Returns whether the worker gets no tasks for a while, because it keeps failing.
+    #[must_use]
+    pub fn is_resting(&self) -> bool {
+        self.failing.as_ref().is_some_and(|failures| failures.rest_ms.is_some())
+    }
+
     /// Returns the state as shown in tables.
     #[must_use]
     pub fn state(&self) -> &'static str {
