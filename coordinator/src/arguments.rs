@@ -215,7 +215,7 @@ pub enum CoordinatorCommand {
     /// `coordinator readmit` gives the worker tasks again.
     #[command(after_help = examples::DRAIN)]
     Drain(OneWorker),
-    /// Give tasks again to a drained or quarantined worker
+    /// Give tasks again to a drained, quarantined or resting worker
     #[command(after_help = examples::READMIT)]
     Readmit(Readmit),
     /// Remove disconnected workers from the list
