@@ -25,7 +25,7 @@ MOCK = """
     const [answers, address] = arguments;
     window.realFetch ??= fetch;
     window.fetch = (path, options) => {
-        const answer = answers[path.replace("/api/v1/", "")];
+        const answer = answers[path.replace("/api/v1/", "").split("?")[0]];
         return answer ? Promise.resolve(Response.json(answer)) : realFetch(path, options);
     };
     return import("/page/router.js").then(({ go }) => go(address));"""
@@ -207,6 +207,36 @@ class Units(ViewTest):
         self.browser.run(MOCK, {"units": {"unavailable": "its version is older", "workers": []}}, "/workers")
         self.browser.wait(says("#fleet-remarks", "No units are known: its version is older."))
         self.assertEqual(self.browser.text("#fleet-map"), "")
+
+    def test_a_worker_that_keeps_failing_is_shown_with_its_reason_as_text(self) -> None:
+        self.open_with_a_worker()
+        paths = ["overview", "workers/ada", "rows/workers"]
+        read = "return Promise.all(arguments[0].map((path) => fetch(`/api/v1/${path}`).then((response) => response.json())))"
+        overview, one, rows = self.browser.run(read, paths)
+        failing = {**one["worker"], "failing": {"tasks": 3, "reason": ODD_NAME, "rest_ms": 120_000}}
+        overview["workers"] |= {"all": [failing], "failing": {"count": 1, "first": [failing]}}
+        answers = {"overview": overview, "workers/ada": one | {"worker": failing}, "rows/workers": rows | {"rows": [failing]}}
+        words = f"failed 3 tasks that others completed, and rests for 2 min: {ODD_NAME}"
+        self.browser.run(MOCK, answers, "/workers")
+        self.browser.wait(f"{says('#workers', 'resting')} && {says('#workers', words)}")
+        self.assert_usable()
+        self.browser.run(MOCK, answers, "/workers/ada")
+        self.browser.wait(f"{says('#trouble', words)} && {says('#end-rest:not([hidden])', 'coordinator readmit')}")
+        self.browser.run(MOCK, answers, "/")
+        self.browser.wait(says("#attention", f"Worker ada has {words}"))
+
+    def test_a_large_cluster_counts_the_workers_that_its_cells_and_its_map_leave_out(self) -> None:
+        self.open_with_a_worker()
+        overview = self.browser.run("return fetch('/api/v1/overview').then((response) => response.json())")
+        overview["workers"] |= {"all": [], "count": 20_001}
+        cells = [{"name": "bad", "is": "failing", "permille": 0}, *[{"name": "ada", "is": "idle", "permille": 0, "count": 20}] * 1_000]
+        units = {"unavailable": None, "workers": [], "workers_left_out": 20_001, "unknown_left_out": 7}
+        answers = {"overview": overview, "load": cells, "units": units}
+        self.browser.run(MOCK, answers, "/workers")
+        self.browser.wait(says("#fleet:not([hidden]) #fleet-remarks", "leaves out 20,001 workers"))
+        self.browser.run(MOCK, answers, "/")
+        self.browser.wait(f"{says('#grid-legend', '20,000 idle')} && {says('#grid-legend', '1 failing')}")
+        self.browser.wait(says("#unknown-units", "7 units"))
 
     def test_a_dissenter_links_to_its_own_page(self) -> None:
         self.cluster.worker(ODD_NAME, "--misbehave", "wrong-always")

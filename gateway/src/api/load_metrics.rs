@@ -36,9 +36,10 @@ impl LoadSeries {
     }
 }
 
-pub(super) fn text(view: &ClusterView) -> String {
+/// Only the workers in `detailed` have series.
+pub(super) fn text(view: &ClusterView, detailed: &[&WorkerStatus]) -> String {
     let mut series = LoadSeries::default();
-    for worker in &view.workers {
+    for worker in detailed {
         series.add_worker(worker);
     }
     for job in view.jobs.iter().filter(|job| !job.rates.is_empty()) {

@@ -9,7 +9,7 @@ use std::{
 use wire::{
     health::Health,
     identity::NodeId,
-    status::{JobState, Liveness, MemberStatus, ResultsUsage},
+    status::{JobState, Liveness, MemberStatus, ResultsUsage, WorkerStatus},
     unit::{UnitStatus, UnitVerdict},
 };
 
@@ -17,6 +17,7 @@ use crate::cluster::{
     ClusterView,
     outage::ClusterOutage,
     units::{FleetUnits, UnitsOfWorker},
+    workers::WorkerDetail,
 };
 
 /// The values of the label `verdict`. `None` stands for a unit that was never screened.
@@ -32,8 +33,8 @@ pub(crate) struct ExtraMetrics {
     pub(crate) response_time: Duration,
 }
 
-/// Renders the metrics in Prometheus's text format.
-pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
+/// Renders the metrics in Prometheus's text format. Only the workers in `detailed` have series of their own.
+pub(crate) fn text(view: &ClusterView, detailed: &[&WorkerStatus], extra: &ExtraMetrics) -> String {
     let mut text = String::new();
     let mut metric = |name: &str, kind: &str, help: &str, values: Vec<(String, u64)>| {
         if kind == "counter" {
@@ -90,11 +91,11 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
         (format!("{{liveness=\"{}\"}}", liveness.name()), count as u64)
     });
     metric("workers", "gauge", "Workers that the coordinator knows.", alive.to_vec());
-    let per_worker = |count: fn(&wire::status::WorkerStatus) -> u64| {
-        let of_worker = |worker: &wire::status::WorkerStatus| {
+    let per_worker = |count: fn(&WorkerStatus) -> u64| {
+        let of_worker = |worker: &&WorkerStatus| {
             (format!("{{{}}}", worker_labels(worker.worker, &worker.name)), count(worker))
         };
-        workers.iter().map(of_worker).collect::<Vec<_>>()
+        detailed.iter().map(of_worker).collect::<Vec<_>>()
     };
     metric("worker_ballots", "counter", "Ballots that were counted.", per_worker(|worker| worker.ballots));
     metric(
@@ -286,7 +287,7 @@ pub(crate) fn health_text(health: &Health) -> String {
 /// Renders the metrics of cores and cards. `fleet` is `None` if they cannot be read.
 ///
 /// A fleet has far more units than workers, so only a faulty unit has series of its own. The others are counted.
-pub(crate) fn units_text(fleet: Option<&FleetUnits>) -> String {
+pub(crate) fn units_text(fleet: Option<&FleetUnits>, detail: WorkerDetail) -> String {
     let known = fleet.filter(|fleet| fleet.unavailable.is_none());
     let mut text = String::new();
     let is_known = [(String::new(), u64::from(known.is_some()))];
@@ -300,7 +301,7 @@ pub(crate) fn units_text(fleet: Option<&FleetUnits>) -> String {
     write_metric(&mut text, "units", "gauge", "Units by the verdict of their last screening.", totals);
     let mut by_worker = Vec::new();
     let mut faulty = Vec::new();
-    for worker in workers {
+    for worker in detail.choose(workers, UnitsOfWorker::trouble) {
         let labels = worker_labels(worker.worker, &worker.name);
         for verdict in VERDICTS {
             let count = units_with(worker, verdict);
@@ -392,9 +393,12 @@ pub(super) fn escaped(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use wire::unit::Unit;
 
     use super::*;
+    use crate::cluster::made_up::sound_worker;
 
     fn passed(core: u16) -> UnitStatus {
         UnitStatus {
@@ -426,7 +430,7 @@ mod tests {
         units[1].quarantine = Some("it dissents".to_owned());
         units[2].verdict = Some(UnitVerdict::Unknown);
         units[3].verdict = None;
-        let text = units_text(Some(&FleetUnits::of(&[], units)))
+        let text = units_text(Some(&FleetUnits::of(&[], units)), WorkerDetail::Brief)
             .replace(r#"worker="abababab",name="abababab""#, "…");
         let expected = [
             "quorate_units_known 1",
@@ -449,11 +453,34 @@ mod tests {
     }
 
     #[test]
+    fn a_large_fleet_counts_all_units_and_names_only_the_workers_with_the_worst() {
+        let workers: Vec<_> = (0..20_000).map(sound_worker).collect();
+        let mut units: Vec<_> =
+            workers.iter().map(|status| UnitStatus { worker: status.worker, ..passed(0) }).collect();
+        for unit in &mut units[..1_000] {
+            unit.verdict = Some(UnitVerdict::Unknown);
+        }
+        units[19_999].quarantine = Some("it dissents".to_owned());
+        let fleet = Arc::new(FleetUnits::of(&workers, units));
+
+        let text = units_text(Some(&fleet), WorkerDetail::Brief);
+        assert!(text.len() < 50_000, "{} bytes", text.len());
+        assert!(text.contains("quorate_units{verdict=\"pass\"} 19000\n"));
+        assert!(text.contains("name=\"node-19999\",unit=\"core 0\"} 1\n"));
+        assert!(units_text(Some(&fleet), WorkerDetail::All).contains("name=\"node-5000\""));
+
+        let brief = fleet.in_detail(WorkerDetail::Brief);
+        assert_eq!(brief.workers[0].name, "node-19999");
+        assert_eq!(brief.workers_left_out, 20_000 - 256);
+        assert_eq!(brief.unknown_left_out, 1_000 - 255);
+    }
+
+    #[test]
     fn units_that_are_not_known_are_not_counted_as_zero() {
         let refused =
-            FleetUnits { unavailable: Some("its version is older".to_owned()), workers: Vec::new() };
+            FleetUnits { unavailable: Some("its version is older".to_owned()), ..FleetUnits::default() };
         for fleet in [None, Some(&refused)] {
-            assert_eq!(samples(&units_text(fleet)), ["quorate_units_known 0"]);
+            assert_eq!(samples(&units_text(fleet, WorkerDetail::Brief)), ["quorate_units_known 0"]);
         }
     }
 

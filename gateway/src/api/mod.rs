@@ -4,6 +4,7 @@
 mod ask;
 mod digits;
 mod findings;
+mod fleet_metrics;
 pub(crate) mod inspection;
 mod jobs;
 mod load_metrics;

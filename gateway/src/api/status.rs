@@ -21,7 +21,7 @@ use wire::{
 };
 
 use super::{
-    AnyObject, load_metrics, lock_metrics,
+    AnyObject, fleet_metrics, lock_metrics,
     metrics::{self, ExtraMetrics},
     peer_metrics, shard_metrics,
     state::{ApiResult, ApiState},
@@ -33,6 +33,7 @@ use crate::{
         outage::OutageReport,
         outage_watch::{ClusterReading, unavailable},
         votes::RecentVote,
+        workers::WorkerDetail,
     },
     http::error::ApiError,
 };
@@ -50,11 +51,21 @@ pub(super) async fn ready(State(shared): State<ApiState>) -> ApiResult<&'static 
     }
 }
 
-pub(super) async fn metrics(State(shared): State<ApiState>) -> ApiResult<Response> {
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct MetricsQuery {
+    /// `brief` by default: of more than 4,096 workers, only up to 256 in trouble have series of their own.
+    workers: Option<WorkerDetail>,
+}
+
+pub(super) async fn metrics(
+    State(shared): State<ApiState>,
+    Query(query): Query<MetricsQuery>,
+) -> ApiResult<Response> {
+    let detail = query.workers.unwrap_or(WorkerDetail::Brief);
     let current = tokio::select! {
         biased;
         outage = shared.cluster.until_outage(|_| true) => Err(unavailable(&outage)),
-        current = current_metrics(&shared) => current,
+        current = current_metrics(&shared, detail) => current,
     };
     let text = match shared.cluster.outage().filter(|outage| outage.report.survivor.is_some()) {
         Some(outage) => metrics::outage_text(&outage) + &peer_metrics::text(&outage.view.peers),
@@ -63,7 +74,7 @@ pub(super) async fn metrics(State(shared): State<ApiState>) -> ApiResult<Respons
     Ok(([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response())
 }
 
-async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
+async fn current_metrics(shared: &ApiState, detail: WorkerDetail) -> ApiResult<String> {
     let view = shared.cluster.current_view(JobScope::All).await?;
     let client = shared.cluster.client().await?;
     let began = Instant::now();
@@ -76,13 +87,12 @@ async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
     let health = client.health().await.map(|health| metrics::health_text(&health));
     let locks = client.locks(LockRequest::List(None)).await.map(|places| lock_metrics::text(&places));
     let fleet = shared.fleet.recent(&shared.cluster).await.ok();
-    Ok(metrics::text(&view, &rest)
+    Ok(fleet_metrics::text(&view, &rest, detail)
         + &metrics::warnings_text(&view.health.warnings(), false)
-        + &load_metrics::text(&view)
         + &peer_metrics::text(&view.peers)
         + &locks.unwrap_or_default()
         + &shard_metrics::text(&client.shards(None).await.unwrap_or_default())
-        + &metrics::units_text(fleet.as_deref())
+        + &metrics::units_text(fleet.as_deref(), detail)
         + &health.unwrap_or_default())
 }
 
@@ -149,7 +159,7 @@ pub(super) async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<
 }
 
 pub(super) async fn workers(State(shared): State<ApiState>) -> ApiResult<Json<Vec<WorkerStatus>>> {
-    Ok(Json(shared.cluster.view(JobScope::Recent).await?.workers.clone()))
+    Ok(Json(shared.cluster.view(JobScope::Recent).await?.workers.to_vec()))
 }
 
 pub(super) async fn members(State(shared): State<ApiState>) -> ApiResult<Json<Vec<MemberStatus>>> {

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use axum::{
     Json,
-    extract::{Path, State},
+    extract::{Path, Query, State},
     http::StatusCode,
 };
 use client::exit::CommandError;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use wire::{
     identity::NodeId,
     refusal::Refusal,
@@ -19,12 +19,22 @@ use wire::{
 
 use super::state::{ApiResult, ApiState};
 use crate::{
-    cluster::{JobScope, units::FleetUnits},
+    cluster::{JobScope, units::FleetUnits, workers::WorkerDetail},
     http::error::ApiError,
 };
 
-pub(super) async fn fleet(State(shared): State<ApiState>) -> ApiResult<Json<Arc<FleetUnits>>> {
-    Ok(Json(shared.fleet.recent(&shared.cluster).await?))
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct FleetQuery {
+    /// `all` by default. Of more than 4,096 workers, `brief` lists only the 256 with the worst units, if they have any.
+    workers: Option<WorkerDetail>,
+}
+
+pub(super) async fn fleet(
+    State(shared): State<ApiState>,
+    Query(query): Query<FleetQuery>,
+) -> ApiResult<Json<Arc<FleetUnits>>> {
+    let fleet = shared.fleet.recent(&shared.cluster).await?;
+    Ok(Json(fleet.in_detail(query.workers.unwrap_or(WorkerDetail::All))))
 }
 
 /// A worker with its units and its recent past.
@@ -48,7 +58,7 @@ pub(super) async fn worker(
     let worker = match find_worker(&view.workers, &text) {
         Ok(worker) => worker.clone(),
         // The view may lack a worker that has just joined.
-        Err(_) => find_worker(&client.workers().await?, &text)?.clone(),
+        Err(_) => find_worker(&shared.cluster.workers(&client).await?, &text)?.clone(),
     };
     let key = worker.worker;
     let mut answer =

@@ -1,6 +1,8 @@
 //! Holds the connections to the coordinator, and caches the most recent view of the cluster.
 
 pub(crate) mod counts;
+#[cfg(test)]
+pub(crate) mod made_up;
 pub(crate) mod outage;
 pub(crate) mod outage_watch;
 pub(crate) mod prefixes;
@@ -8,6 +10,7 @@ pub(crate) mod shared_answers;
 pub(crate) mod units;
 mod view;
 pub(crate) mod votes;
+pub(crate) mod workers;
 
 use std::{
     sync::{Arc, PoisonError, RwLock, RwLockWriteGuard, Weak},
@@ -18,10 +21,14 @@ use axum::http::StatusCode;
 use client::{Client, LiveTarget, exit::CommandError};
 use tokio::sync::{Mutex, watch};
 use transport::{CloseCode, task};
-use wire::{ids::JobId, refusal::RefusalCode, status::JobStatus};
+use wire::{
+    ids::JobId,
+    refusal::RefusalCode,
+    status::{JobStatus, WorkerStatus},
+};
 
-use self::outage::ClusterOutage;
 pub(crate) use self::view::{ClusterView, JobScope};
+use self::{outage::ClusterOutage, workers::WorkerListCache};
 use crate::http::error::ApiError;
 
 /// A cached view is fresh for this long, so any number of viewers cause one request to the coordinator.
@@ -46,6 +53,9 @@ pub(crate) struct ClusterHandle {
     heartbeats: Mutex<Option<Arc<Client>>>,
     recent_view: ViewSlot,
     whole_view: ViewSlot,
+    leader_workers: WorkerListCache,
+    /// Kept apart, so that a request to a silent leader does not hold up those to a survivor.
+    survivor_workers: WorkerListCache,
     outage: watch::Sender<Option<Arc<ClusterOutage>>>,
     /// As the leader last listed them.
     member_addresses: watch::Sender<Vec<String>>,
@@ -113,6 +123,8 @@ impl ClusterHandle {
             heartbeats: Mutex::default(),
             recent_view: ViewSlot::default(),
             whole_view: ViewSlot::default(),
+            leader_workers: WorkerListCache::default(),
+            survivor_workers: WorkerListCache::default(),
             outage: watch::Sender::default(),
             member_addresses: watch::Sender::default(),
         });
@@ -253,7 +265,14 @@ impl ClusterHandle {
     }
 
     async fn fetch_view(&self, scope: JobScope) -> Result<ClusterView, ApiError> {
-        Ok(ClusterView::fetch(&*self.client().await?, scope).await?)
+        let client = self.client().await?;
+        Ok(ClusterView::fetch(&client, scope, self.leader_workers.recent(&client)).await?)
+    }
+
+    /// Lists the workers anew, or returns the recent list of a large cluster.
+    pub(crate) async fn workers(&self, client: &Arc<Client>) -> Result<Arc<[WorkerStatus]>, CommandError> {
+        let cache = if self.outage().is_some() { &self.survivor_workers } else { &self.leader_workers };
+        cache.recent(client).await
     }
 
     /// Finds a job by its name, its id or a prefix of its id. Of several jobs with the same name, returns the

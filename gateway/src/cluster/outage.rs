@@ -15,7 +15,10 @@ use wire::{
     peer::{PeerRole, PeerStatus, RosterEntry},
 };
 
-use super::view::{ClusterView, JobScope};
+use super::{
+    view::{ClusterView, JobScope},
+    workers::WorkerListCache,
+};
 
 /// Why the gateway has no current state, and what it shows instead.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -65,9 +68,10 @@ pub(crate) struct ClusterOutage {
 
 impl ClusterOutage {
     /// Returns `None` if the survivor does not answer.
-    pub(super) async fn ask(survivor: Arc<Client>) -> Option<Self> {
+    pub(super) async fn ask(survivor: Arc<Client>, workers: &WorkerListCache) -> Option<Self> {
+        let workers = workers.recent(&survivor);
         let (view, newest_entry_ms) =
-            tokio::join!(ClusterView::fetch(&survivor, JobScope::All), survivor.newest_entry_ms());
+            tokio::join!(ClusterView::fetch(&survivor, JobScope::All, workers), survivor.newest_entry_ms());
         let mut view = view.ok()?;
         let mut missing = Vec::new();
         for member in &mut view.members {

@@ -179,7 +179,9 @@ impl ClusterHandle {
         };
         match survivor {
             Some(survivor) => {
-                timeout(SURVIVOR_TIMEOUT, task::boxed(ClusterOutage::ask(survivor))).await.ok()?
+                timeout(SURVIVOR_TIMEOUT, task::boxed(ClusterOutage::ask(survivor, &self.survivor_workers)))
+                    .await
+                    .ok()?
             }
             // For a single coordinator, the error of the connection says more.
             None => (target.is_group() || self.outage().is_some())

@@ -21,10 +21,17 @@ use wire::{
     unit::{Unit, UnitStatus, UnitVerdict},
 };
 
-use crate::{cluster::ClusterHandle, http::error::ApiError};
+use super::{
+    ClusterHandle,
+    workers::{ALL_DETAILED_MAX, WorkerDetail, WorkerTrouble},
+};
+use crate::http::error::ApiError;
 
 /// How long a list is served before the coordinator is asked again.
 const FRESH_FOR: Duration = Duration::from_secs(4);
+/// The list of a large cluster is served for this many times as long as it took to fetch.
+const LARGE_LIFETIME_FACTOR: u32 = 30;
+const LARGE_LIFETIME_MAX: Duration = Duration::from_mins(5);
 
 /// The cores and cards of all workers.
 #[derive(Debug, Default, Serialize, JsonSchema)]
@@ -33,10 +40,14 @@ pub(crate) struct FleetUnits {
     /// Why no unit is known, if the coordinator does not list them.
     pub(crate) unavailable: Option<String>,
     pub(crate) workers: Vec<UnitsOfWorker>,
+    /// The number of workers that a brief answer leaves out.
+    pub(crate) workers_left_out: usize,
+    /// The number of their units without a fault that a screening could not judge.
+    pub(crate) unknown_left_out: usize,
 }
 
 /// The units of one worker. Each is in exactly one of the four lists. A worker of an earlier version has none.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "WorkerUnits")]
 pub(crate) struct UnitsOfWorker {
     #[schemars(with = "String")]
@@ -74,6 +85,15 @@ impl UnitsOfWorker {
         }
     }
 
+    pub(crate) fn trouble(&self) -> Option<WorkerTrouble> {
+        let has_held_unit = self.faulty.iter().any(|unit| unit.quarantine.is_some());
+        match self {
+            _ if has_held_unit || !self.quarantined_engines.is_empty() => Some(WorkerTrouble::Quarantined),
+            _ if !self.faulty.is_empty() => Some(WorkerTrouble::FaultyUnit),
+            _ => (!self.unknown.is_empty()).then_some(WorkerTrouble::UnjudgedUnit),
+        }
+    }
+
     fn add(&mut self, status: UnitStatus) {
         self.screened_ms = self.screened_ms.into_iter().chain(status.screened_ms).min();
         let has_fault = status.quarantine.is_some() || status.wrong_rounds > 0 || status.dissents > 0;
@@ -99,7 +119,24 @@ impl FleetUnits {
             let worker = status.worker;
             grouped.entry(worker).or_insert_with(|| UnitsOfWorker::new(worker, worker.short())).add(status);
         }
-        Self { unavailable: None, workers: grouped.into_values().collect() }
+        Self { workers: grouped.into_values().collect(), ..Self::default() }
+    }
+
+    /// Returns the list with only the workers that `detail` names.
+    pub(crate) fn in_detail(self: Arc<Self>, detail: WorkerDetail) -> Arc<Self> {
+        if detail.names_all_of(self.workers.len()) {
+            return self;
+        }
+        let workers: Vec<_> =
+            detail.choose(&self.workers, UnitsOfWorker::trouble).into_iter().cloned().collect();
+        let unknown =
+            |workers: &[UnitsOfWorker]| workers.iter().map(|worker| worker.unknown.len()).sum::<usize>();
+        Arc::new(Self {
+            unavailable: None,
+            workers_left_out: self.workers.len() - workers.len(),
+            unknown_left_out: unknown(&self.workers) - unknown(&workers),
+            workers,
+        })
     }
 }
 
@@ -108,7 +145,7 @@ impl FleetUnits {
 pub(crate) struct FleetCache(Mutex<Option<CachedFleet>>);
 
 struct CachedFleet {
-    at: Instant,
+    expires: Instant,
     fleet: Result<Arc<FleetUnits>, ApiError>,
 }
 
@@ -117,25 +154,32 @@ impl FleetCache {
         let client = cluster.reader().await?;
         // A survivor's list must not outlast the outage.
         if client.follower_address().is_some() {
-            return Ok(Arc::new(fetch(&client).await?));
+            return Ok(Arc::new(fetch(cluster, &client).await?));
         }
         // Concurrent callers wait here and then share the result.
         let mut cached = self.0.lock().await;
-        if let Some(fresh) = cached.as_ref().filter(|cached| cached.at.elapsed() < FRESH_FOR) {
+        if let Some(fresh) = cached.as_ref().filter(|cached| Instant::now() < cached.expires) {
             return fresh.fleet.clone();
         }
-        let fleet = fetch(&client).await.map(Arc::new).map_err(ApiError::from);
-        *cached = Some(CachedFleet { at: Instant::now(), fleet: fleet.clone() });
+        let began = Instant::now();
+        let fleet = fetch(cluster, &client).await.map(Arc::new).map_err(ApiError::from);
+        let is_large = cluster.last_whole_view().is_some_and(|view| view.workers.len() > ALL_DETAILED_MAX);
+        let lifetime = if is_large {
+            (LARGE_LIFETIME_FACTOR * began.elapsed()).clamp(FRESH_FOR, LARGE_LIFETIME_MAX)
+        } else {
+            FRESH_FOR
+        };
+        *cached = Some(CachedFleet { expires: Instant::now() + lifetime, fleet: fleet.clone() });
         fleet
     }
 }
 
-async fn fetch(client: &Client) -> Result<FleetUnits, CommandError> {
+async fn fetch(cluster: &ClusterHandle, client: &Arc<Client>) -> Result<FleetUnits, CommandError> {
     match client.units(None).await {
         // The workers are listed afterwards, so that one that has just joined has its name.
-        Ok(units) => Ok(FleetUnits::of(&client.workers().await?, units)),
+        Ok(units) => Ok(FleetUnits::of(&cluster.workers(client).await?, units)),
         Err(CommandError::Refused(Refusal { reason, .. })) => {
-            Ok(FleetUnits { unavailable: Some(reason), workers: Vec::new() })
+            Ok(FleetUnits { unavailable: Some(reason), ..FleetUnits::default() })
         }
         Err(error) => Err(error),
     }

@@ -1,5 +1,7 @@
 //! Reads the cluster's status from one coordinator.
 
+use std::sync::Arc;
+
 use client::{
     Client,
     exit::CommandError,
@@ -24,7 +26,7 @@ pub(crate) enum JobScope {
 #[derive(Debug, Default)]
 pub(crate) struct ClusterView {
     pub(crate) jobs: Vec<JobStatus>,
-    pub(crate) workers: Vec<WorkerStatus>,
+    pub(crate) workers: Arc<[WorkerStatus]>,
     pub(crate) members: Vec<MemberStatus>,
     pub(crate) peers: Vec<PeerRow>,
     pub(crate) health: Health,
@@ -35,7 +37,11 @@ impl ClusterView {
         self.jobs.iter().find(|status| status.job == id)
     }
 
-    pub(super) async fn fetch(client: &Client, scope: JobScope) -> Result<Self, CommandError> {
+    pub(super) async fn fetch(
+        client: &Client,
+        scope: JobScope,
+        workers: impl Future<Output = Result<Arc<[WorkerStatus]>, CommandError>>,
+    ) -> Result<Self, CommandError> {
         let jobs = async {
             match scope {
                 JobScope::Recent => client.recent_jobs().await,
@@ -45,7 +51,7 @@ impl ClusterView {
         let members = async { or_default(client, client.members().await) };
         let health = async { or_default(client, client.health().await) };
         let (jobs, workers, members, peers, health) =
-            tokio::try_join!(jobs, client.workers(), members, peer_rows(client), health)?;
+            tokio::try_join!(jobs, workers, members, peer_rows(client), health)?;
         Ok(Self { jobs, workers, members, peers, health })
     }
 }

@@ -93,8 +93,8 @@ pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { com
     }
 }
 
-async fn current_workers(cluster: &ClusterHandle) -> Option<Vec<WorkerStatus>> {
-    cluster.client().await.ok()?.workers().await.ok()
+async fn current_workers(cluster: &ClusterHandle) -> Option<Arc<[WorkerStatus]>> {
+    cluster.workers(&cluster.client().await.ok()?).await.ok()
 }
 
 /// Returns a line such as `core 1 of ada` for each unit in quarantine. A name cannot break its line.

@@ -3,7 +3,7 @@
 import { element, jobLink, patch, say, withCode, withCommas, workerLink } from "./elements.js";
 import { isStale } from "./outage.js";
 import { isPeerMissing } from "./peers.js";
-import { faultsOf, quarantineOf } from "./standing.js";
+import { failureWords, faultsOf, quarantineOf } from "./standing.js";
 import { conditionOf, faultWords, isHeld } from "./units.js";
 import { counted } from "./words.js";
 
@@ -51,9 +51,11 @@ function workerLines({ jobs, workers, faultyUnits, outvotedInBox }) {
   const notable = urgent.filter((record) => isHeld(record) || record.wrong_rounds > 0 || !isOutvoted(record));
   const firstOfEach = [...new Set(notable.map(({ worker }) => worker))].map((key) => notable.find(({ worker }) => worker === key));
   const quarantine = (worker) => [...aboutWorker(worker, `is in quarantine: ${quarantineOf(worker).reason}`), ...inJobs(worker)];
+  const failing = (worker) => aboutWorker(worker, `has ${failureWords(worker.failing)}`);
   const wrong = (worker) => [...aboutWorker(worker, `was ${faultsOf(worker).join(", ")}`), ...inJobs(worker)];
   return [
     ...lines(once(workers.quarantined), quarantine, "/workers?workers-show=quarantined", "in quarantine"),
+    ...lines(once(workers.failing), failing, "/workers?workers-show=failing", "failing"),
     ...lines(once(selection(firstOfEach)), unitFault, "/workers?workers-show=faulty+units", "with faulty units"),
     ...lines(once(workers.outvoted), wrong, "/workers?workers-show=outvoted", "gave wrong answers"),
     // The box's answer may name a wrong worker before the gateway's selections do.

@@ -39,7 +39,7 @@ function groupOf(listed) {
 }
 
 // Says what the map does not show: the age of its verdicts, and the workers that it leaves out.
-function remarksOn(fleetWorkers, groups) {
+function remarksOn(fleetWorkers, groups, leftOut) {
   const oldest_ms = fleetWorkers.reduce((oldest, { screened_ms }) => Math.min(oldest, screened_ms ?? Infinity), Infinity);
   const silent = groups.filter(({ cells }) => !cells.length).length;
   return [
@@ -47,6 +47,7 @@ function remarksOn(fleetWorkers, groups) {
       ? `The oldest verdict is ${duration(Math.max(0, Date.now() - oldest_ms))} old.`
       : "`coordinator screen` tests every core and card.",
     ...silent ? [`The map leaves out ${counted(silent, "worker")} whose units are not known.`] : [],
+    ...leftOut ? [`In a cluster of this size, the map shows only the worst units, and leaves out ${counted(leftOut, "worker")}.`] : [],
   ].join(" ");
 }
 
@@ -55,15 +56,15 @@ export function openFleet(at, closed) {
   const setMap = addMap(at("fleet-map"), { isLinked: true }, closed);
   const setFaulty = addList(at("faulty-units"), FAULTY);
   let groups = [];
-  watch("units", closed, ({ workers = [], error, unavailable }) => {
+  watch("units?workers=brief", closed, ({ workers = [], workers_left_out, error, unavailable }) => {
     const faulty = faultyUnits(workers, []);
     const reason = error?.message ?? unavailable;
     groups = workers.map(groupOf).sort((one, other) => compare(one.name, other.name));
-    at("fleet").hidden = !workers.length && !reason;
+    at("fleet").hidden = !workers.length && !reason && !workers_left_out;
     at("faulty-units").hidden = !faulty.length;
     setFaulty(faulty);
     setMap(groups);
-    at("fleet-remarks").replaceChildren(...withCode(reason ? `No units are known: ${reason}.` : remarksOn(workers, groups)));
+    at("fleet-remarks").replaceChildren(...withCode(reason ? `No units are known: ${reason}.` : remarksOn(workers, groups, workers_left_out)));
     at("fleet-remarks").className = error ? "unsure" : "quiet";
   }, { bytesPerSecond: 50_000 });
   return (key) => groups.find(({ worker }) => worker === key)?.counts ?? {};

@@ -12,7 +12,15 @@ const PACE = { interval_ms: 2_000, bytesPerSecond: 20_000 };
 // The grid has at least this many columns, and is about `ASPECT` times as wide as high.
 const COLUMNS_MIN = 16;
 const ASPECT = 3;
-const CONDITIONS = { quarantined: "in quarantine", missing: "missing", outvoted: "outvoted", busy: "busy", idle: "idle", unknown: "unknown" };
+const CONDITIONS = {
+  quarantined: "in quarantine",
+  failing: "failing",
+  missing: "missing",
+  outvoted: "outvoted",
+  busy: "busy",
+  idle: "idle",
+  unknown: "unknown",
+};
 
 function drawSums({ workers, load: { cores, cards, resident_bytes } }) {
   const figure = (value, words) => element("div", {}, element("b", {}, value), words);
@@ -43,6 +51,7 @@ function drawRemarks({ workers, load: { idle_cards, unreported } }) {
 }
 
 // Draws a cell for each worker, which is filled as far as the worker is busy. All cells of one condition are one path.
+// In a large cluster, a cell stands for `count` workers.
 function openGrid(at, closed) {
   const grid = at("grid");
   let cells = [];
@@ -54,7 +63,8 @@ function openGrid(at, closed) {
     const placed = cells.map((cell, index) => ({ ...cell, x: 10 * (index % columns), y: 10 * Math.floor(index / columns) }));
     const square = ({ x, y }, height = 8) => `M${x + 1} ${y + 9}h8v${-height}h-8z`;
     const path = (kind, conditions, outline) => shape("path", { class: kind, d: placed.filter(({ is }) => conditions.includes(is)).map((cell) => outline(cell)).join("") });
-    const counts = Object.entries(CONDITIONS).map(([is, words]) => ({ is, words, count: cells.filter((cell) => cell.is === is).length })).filter(({ count }) => count);
+    const workersIn = (is) => cells.filter((cell) => cell.is === is).reduce((sum, { count = 1 }) => sum + count, 0);
+    const counts = Object.entries(CONDITIONS).map(([is, words]) => ({ is, words, count: workersIn(is) })).filter(({ count }) => count);
     grid.setAttribute("viewBox", `0 0 ${10 * columns} ${10 * Math.ceil(cells.length / columns)}`);
     grid.replaceChildren(
       ...counts.map(({ is }) => path(`cell ${is}`, [is], square)),
@@ -70,11 +80,12 @@ function openGrid(at, closed) {
     return cells[step(clientY - top) * columns + step(clientX - left)];
   }
 
-  const words = ({ name, is, permille }) => `${name}: ${CONDITIONS[is]}${permille === null ? "" : `, ${percent(permille)}`}`;
+  const names = ({ name, count }) => count ? `${name} and ${count - 1} more` : name;
+  const words = ({ is, permille, ...cell }) => `${names(cell)}: ${CONDITIONS[is]}${permille === null ? "" : `, ${percent(permille)}`}`;
   grid.onmousemove = (event) => say(at("grid-caption"), cellAt(event) ? words(cellAt(event)) : "");
   grid.onmouseleave = () => say(at("grid-caption"), "");
   grid.onclick = (event) => cellAt(event) && go(workerAddress(cellAt(event).name));
-  watch("load", closed, show, PACE);
+  watch("load?workers=brief", closed, show, PACE);
 }
 
 // Returns the function that shows the overview's workers. The signal `closed` ends its requests.

@@ -11,8 +11,8 @@ import { openTimeline } from "./timeline.js";
 import { counted } from "./words.js";
 
 // Says so if a screening could not judge some units, because the map is in another view.
-function drawUnknownUnits(fleetWorkers) {
-  const count = fleetWorkers.reduce((sum, { unknown }) => sum + unknown.length, 0);
+function drawUnknownUnits(fleetWorkers, leftOut) {
+  const count = fleetWorkers.reduce((sum, { unknown }) => sum + unknown.length, leftOut);
   const link = element("a", { href: "/workers?workers-show=unknown+units" }, counted(count, "unit"));
   return count ? [element("p", {}, coloured("A screening could not judge ", "unsure"), link, ".")] : [];
 }
@@ -39,9 +39,9 @@ export function openOverview(closed) {
     outvotedInBox = outvoted;
     showTroubles();
   });
-  watch("units", closed, (fleet) => {
+  watch("units?workers=brief", closed, (fleet) => {
     fleetWorkers = fleet.workers ?? fleetWorkers ?? [];
-    patch(at("unknown-units"), drawUnknownUnits(fleetWorkers));
+    patch(at("unknown-units"), drawUnknownUnits(fleetWorkers, fleet.unknown_left_out ?? 0));
     showTroubles();
   }, { bytesPerSecond: 10_000 });
   watch("peers", closed, (answer) => {

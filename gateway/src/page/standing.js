@@ -3,7 +3,7 @@
 import { coloured, element } from "./elements.js";
 import { isStale } from "./outage.js";
 import { isHeld } from "./units.js";
-import { counted } from "./words.js";
+import { counted, duration } from "./words.js";
 
 const UNITS_NAMED_MAX = 3;
 
@@ -17,9 +17,16 @@ export function faultsOf({ dissents, equivocations, standing }) {
   return Object.entries(counts).filter(([, count]) => count).map(([fault, count]) => `${fault} ${count === 1 ? "once" : counted(count, "time")}`);
 }
 
+// Says what a worker that keeps failing does, and why. The reason is the worker's own text.
+export function failureWords({ tasks, reason, rest_ms }) {
+  const rest = rest_ms === null ? "" : `, and rests for ${duration(rest_ms)}`;
+  return `failed ${counted(tasks, "task")} that others completed${rest}: ${reason}`;
+}
+
 const wasWrong = (worker) => faultsOf(worker).length > 0;
 
-export const isSound = (worker) => !isMissing(worker) && !quarantineOf(worker) && !wasWrong(worker) && !worker.faulty_units.length;
+export const isSound = (worker) =>
+  !isMissing(worker) && !quarantineOf(worker) && !wasWrong(worker) && !worker.faulty_units.length && !worker.failing;
 
 function workerState(worker) {
   if (isStale()) return quarantineOf(worker) ? "in quarantine" : "unknown";
@@ -27,6 +34,7 @@ function workerState(worker) {
   if (quarantineOf(worker)) return "in quarantine";
   if (worker.draining) return "draining";
   if (worker.liveness !== "alive") return worker.liveness;
+  if (worker.failing) return worker.failing.rest_ms === null ? "failing" : "resting";
   return worker.leases || worker.rates.length ? "busy" : "idle";
 }
 

@@ -6,7 +6,7 @@ import { drawHours } from "./hours.js";
 import { addList } from "./list.js";
 import { byteSize, drawCards, drawCores, memoryText, ratesText } from "./load.js";
 import { addMap, countCells } from "./map.js";
-import { isSound, quarantineOf, workerWords } from "./standing.js";
+import { failureWords, isSound, quarantineOf, workerWords } from "./standing.js";
 import { openTimeline } from "./timeline.js";
 import { RECORD_COLUMNS, conditionOf, faultWords, isFault, isHeld, isOfEngines, placeOf, rateColumn, rateWords, timeColumn, worstFirst } from "./units.js";
 import { counted, moment } from "./words.js";
@@ -50,12 +50,13 @@ const JOBS = {
   },
 };
 
-// The worker's quarantine and its worst units, in sentences.
+// The worker's quarantine, its failures and its worst units, in sentences.
 function troubles(worker, units) {
   const faulty = units.filter((record) => isFault(conditionOf(record)));
   const more = faulty.length - FAULTS_NAMED_MAX;
   return [
     ...quarantineOf(worker) ? [`It is in quarantine: ${quarantineOf(worker).reason}`] : [],
+    ...worker.failing ? [`It has ${failureWords(worker.failing)}`] : [],
     ...faulty.slice(0, FAULTS_NAMED_MAX).map((record) => `${record.unit} ${faultWords(record)}`),
     ...more > 0 ? [`and ${counted(more, "more unit")}`] : [],
   ];
@@ -105,10 +106,13 @@ export function openWorker(nameOrKey, closed) {
     patch(at("trouble"), troubles(worker, sorted).map((sentence) => element("li", {}, sentence)));
     patch(at("facts"), facts(worker));
     patch(at("load"), loadFacts(worker));
-    say(at("readmit").querySelector("code"), `coordinator readmit ${worker.worker.slice(0, 8)}`);
+    for (const remedy of ["readmit", "end-rest"]) {
+      say(at(remedy).querySelector("code"), `coordinator readmit ${worker.worker.slice(0, 8)}`);
+    }
     say(at("no-units"), units.length ? "" : `No units are known: ${unavailable ?? "the worker has named none"}.`);
     at("namesakes").hidden = true;
     at("readmit").hidden = !quarantineOf(worker) && !units.some(isHeld);
+    at("end-rest").hidden = (worker.failing?.rest_ms ?? null) === null;
     at("worker-units").hidden = !units.length;
     at("worker-past").hidden = Boolean(unavailable);
     at("dissenting-hours").hidden = !hours.some(({ dissents }) => dissents);

@@ -4,8 +4,13 @@ import { coloured, element, mount, workerLink } from "./elements.js";
 import { openFleet } from "./fleet.js";
 import { addServedList } from "./list.js";
 import { drawCards, drawCores, memoryText, ratesText } from "./load.js";
-import { drawState } from "./standing.js";
+import { drawState, failureWords } from "./standing.js";
 import { countWords } from "./units.js";
+
+function drawStateAndFailure(worker) {
+  if (!worker.failing) return drawState(worker);
+  return element("div", {}, drawState(worker), element("small", { class: "failure" }, failureWords(worker.failing)));
+}
 
 // `unitCounts(key)` maps the conditions of a worker's units to their numbers.
 const listOfWorkers = (unitCounts) => ({
@@ -14,7 +19,7 @@ const listOfWorkers = (unitCounts) => ({
   columns: {
     name: { show: ({ worker, name }) => workerLink(worker, name) },
     operator: { show: ({ operator }) => operator },
-    is: { show: drawState },
+    is: { show: drawStateAndFailure },
     cores: { show: drawCores },
     cards: { show: (worker) => worker.load?.cards.length ? element("div", {}, ...drawCards(worker)) : "–" },
     memory: { show: memoryText },
@@ -24,7 +29,7 @@ const listOfWorkers = (unitCounts) => ({
     ballots: { show: ({ ballots }) => ballots.toLocaleString() },
     against: { show: ({ dissents }) => coloured(dissents.toLocaleString(), dissents ? "bad" : "") },
   },
-  filterNames: ["here", "busy", "idle", "idle cards", "missing", "quarantined", "outvoted", "faulty units", "unknown units"],
+  filterNames: ["here", "busy", "idle", "idle cards", "missing", "quarantined", "failing", "outvoted", "faulty units", "unknown units"],
 });
 
 // Opens the view. The signal `closed` ends its requests.

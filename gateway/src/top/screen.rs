@@ -11,7 +11,7 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 use wire::{
     conclusion::ConclusionKind,
     peer::PeerRole,
-    status::{JobState, JobStatus, Liveness, MemberStatus, WorkerStatus},
+    status::{JobState, JobStatus, Liveness, MemberStatus, WorkerFailures, WorkerStatus},
 };
 
 use super::terminal::ScreenSize;
@@ -192,7 +192,7 @@ fn cluster_lines(
     size: ScreenSize,
 ) -> Vec<ScreenLine> {
     let ClusterView { jobs, workers, members, peers, .. } = view;
-    let workers = workers_table(workers, is_stale, size.columns);
+    let workers = workers_table(workers, is_stale, size);
     let tables_height = size.rows.saturating_sub(1);
     let spare = tables_height.saturating_sub(FRAME_LINES + JOB_ROWS_MIN);
     let members_height = if !peers.is_empty() {
@@ -292,14 +292,22 @@ fn jobs_table(jobs: &[JobStatus], screen_width: usize) -> ScreenTable {
     table
 }
 
-fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) -> ScreenTable {
+fn workers_table(workers: &[WorkerStatus], is_stale: bool, size: ScreenSize) -> ScreenTable {
+    let screen_width = size.columns;
     let alive = workers.iter().filter(|worker| worker.liveness == Liveness::Alive).count();
     let alive = if is_stale { "only a leader knows which".to_owned() } else { alive.to_string() };
-    // The screen may have room for only a few rows, so the workers with faulty units come first.
+    // The screen may have room for only a few rows, so the workers in trouble come first.
     let mut workers: Vec<_> = workers.iter().collect();
-    workers.sort_by_key(|worker| (!has_quarantine(worker), worker.faulty_units.is_empty()));
-    let faults: Vec<_> = workers.iter().flat_map(|worker| faults(worker)).collect();
+    workers.sort_by_key(|worker| {
+        (!has_quarantine(worker), worker.failing.is_none(), worker.faulty_units.is_empty())
+    });
+    let failing = workers.iter().filter(|worker| worker.failing.is_some()).count();
+    let failing = (failing > 0).then(|| format!("{failing} failing"));
+    let faults: Vec<_> =
+        failing.into_iter().chain(workers.iter().flat_map(|worker| faults(worker))).collect();
     let named_faults = if faults.is_empty() { String::new() } else { format!("; {}", faults.join("; ")) };
+    let title = format!("workers: {alive} of {} are alive{named_faults}", workers.len());
+    workers.truncate(size.rows);
     let widest = |text: fn(&WorkerStatus) -> String| {
         workers.iter().map(|worker| text(worker).width()).max().unwrap_or(0)
     };
@@ -319,11 +327,7 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
     if let Some(last) = columns.last_mut() {
         last.width = screen_width;
     }
-    let mut table = ScreenTable {
-        title: format!("workers: {alive} of {} are alive{named_faults}", workers.len()),
-        columns: columns.clone(),
-        rows: Vec::new(),
-    };
+    let mut table = ScreenTable { title, columns: columns.clone(), rows: Vec::new() };
     for worker in workers {
         let cells = [
             worker.name.clone(),
@@ -338,7 +342,8 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
             worker.engines.join(", "),
         ];
         let style = match worker.liveness {
-            _ if has_quarantine(worker) => LineStyle::Red,
+            _ if has_quarantine(worker) || worker.is_resting() => LineStyle::Red,
+            _ if worker.failing.is_some() => LineStyle::Yellow,
             _ if worker.dissents > 0 || !worker.faulty_units.is_empty() => LineStyle::Yellow,
             Liveness::Alive => LineStyle::Plain,
             _ => LineStyle::Dim,
@@ -346,7 +351,8 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) 
         let shown = iter::zip(all_columns, cells)
             .filter(|(own, _)| columns.iter().any(|column| column.name == own.name));
         table.push(shown.map(|(_, cell)| cell), style);
-        table.rows.extend(card_lines(worker).map(|line| ScreenLine::new(format!("  {line}"), style)));
+        let notes = worker.failing.iter().map(WorkerFailures::describe).chain(card_lines(worker));
+        table.rows.extend(notes.map(|line| ScreenLine::new(format!("  {line}"), style)));
     }
     table
 }
@@ -369,7 +375,11 @@ fn faults(worker: &WorkerStatus) -> Vec<String> {
 }
 
 fn worker_state(worker: &WorkerStatus) -> &'static str {
-    if worker.connected && is_quarantined(worker) { "quarantine" } else { worker.state() }
+    match worker {
+        _ if worker.connected && is_quarantined(worker) => "quarantine",
+        _ if worker.connected && worker.is_resting() => "resting",
+        _ => worker.state(),
+    }
 }
 
 /// Names the worker's units in quarantine, and then its other units with errors.
@@ -469,6 +479,7 @@ mod tests {
     };
 
     use super::*;
+    use crate::cluster::made_up::{resting_worker, sound_worker};
 
     fn job(name: &str, outvoted: &str) -> JobStatus {
         JobStatus {
@@ -511,30 +522,19 @@ mod tests {
     }
 
     fn worker(name: &str, faulty_units: Vec<UnitStatus>) -> WorkerStatus {
-        WorkerStatus {
-            worker: NodeId([1; 32]),
-            name: name.to_owned(),
-            operator: "ada".to_owned(),
-            engines: Vec::new(),
-            build: String::new(),
-            memory_bytes: None,
-            connected: true,
-            liveness: Liveness::Alive,
-            leases: 0,
-            ballots: 0,
-            dissents: 0,
-            equivocations: 0,
-            broken_seals: 0,
-            bundles: 0,
-            sent_bytes: 0,
-            received_bytes: 0,
-            standing: Vec::new(),
-            draining: false,
-            load: None,
-            rates: Vec::new(),
-            faulty_units,
-            failing: None,
-        }
+        WorkerStatus { name: name.to_owned(), faulty_units, ..sound_worker(1) }
+    }
+
+    #[test]
+    fn a_resting_worker_comes_first_with_its_reason() {
+        let mut workers: Vec<_> = (0..20_000).map(sound_worker).collect();
+        workers.push(resting_worker(20_000, "disk\x1b full"));
+        let view = ClusterView { workers: workers.into(), ..ClusterView::default() };
+        let screen = lines(Ok(&view), &mut JobCursor::default(), ScreenSize { columns: 100, rows: 24 });
+        let has = |texts: &[&str]| screen.iter().any(|line| texts.iter().all(|text| line.contains(text)));
+        assert!(has(&["20001 of 20001 are alive; 1 failing"]), "{screen:#?}");
+        assert!(has(&["\x1b[31mnode-20000 ", "resting"]), "{screen:#?}");
+        assert!(has(&["failed 3 tasks", "rests for about 2 min: disk  full"]), "{screen:#?}");
     }
 
     #[test]
@@ -556,7 +556,7 @@ mod tests {
         };
         let mut workers = vec![worker("sound", Vec::new()); 99];
         workers.push(worker("last", vec![card]));
-        let view = ClusterView { workers, ..ClusterView::default() };
+        let view = ClusterView { workers: workers.into(), ..ClusterView::default() };
         let screen = lines(Ok(&view), &mut JobCursor::default(), ScreenSize { columns: 80, rows: 24 });
         assert!(screen.iter().any(|line| line.contains("gpu 1 of last in quarantine")), "{screen:#?}");
         assert!(screen.iter().any(|line| line.starts_with("\x1b[31mlast ")), "{screen:#?}");
@@ -578,7 +578,7 @@ mod tests {
         };
         let mut workers = vec![worker("sound", Vec::new()); 99];
         workers.push(WorkerStatus { standing: vec![cpu], ..worker("last", Vec::new()) });
-        let view = ClusterView { workers, ..ClusterView::default() };
+        let view = ClusterView { workers: workers.into(), ..ClusterView::default() };
         let screen = lines(Ok(&view), &mut JobCursor::default(), ScreenSize { columns: 80, rows: 24 });
         assert!(screen.iter().any(|line| line.contains("cpu of last in quarantine")), "{screen:#?}");
         assert!(
@@ -615,7 +615,7 @@ mod tests {
     #[test]
     fn many_peers_leave_room_for_workers_and_the_last_one_is_shown_if_it_is_missing() {
         let view = ClusterView {
-            workers: vec![worker("sound", Vec::new()); 128],
+            workers: vec![worker("sound", Vec::new()); 128].into(),
             peers: (0..128).map(peer).collect(),
             ..ClusterView::default()
         };

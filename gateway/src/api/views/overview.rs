@@ -76,6 +76,8 @@ struct WorkerSelections {
     /// Empty if there are more than eight.
     all: Vec<WorkerStatus>,
     quarantined: FirstOfMany<WorkerStatus>,
+    /// The workers that are here, and fail tasks that others complete. Those that rest come first.
+    failing: FirstOfMany<WorkerStatus>,
     /// The workers that have given a wrong answer, and are in no quarantine.
     outvoted: FirstOfMany<WorkerStatus>,
     missing: FirstOfMany<WorkerStatus>,
@@ -156,12 +158,16 @@ fn select_workers(all: &[SeenWorker<'_>]) -> WorkerSelections {
     };
     let mut named = if all.len() <= ALL_NAMED_MAX { all.to_vec() } else { Vec::new() };
     workers::sort_worst_first(&mut named);
+    let mut failing: Vec<_> =
+        chosen(|worker| workers::is_failing(worker) && workers::is_here(worker)).collect();
+    failing.sort_by_key(|worker| !worker.is_resting());
     WorkerSelections {
         count: all.len(),
         here: chosen(workers::is_here).count(),
         busy: chosen(workers::is_busy).count(),
         all: named.iter().map(|worker| worker.status.clone()).collect(),
         quarantined: FirstOfMany::of(chosen(workers::is_quarantined)),
+        failing: FirstOfMany::of(failing),
         outvoted: FirstOfMany::of(chosen(|worker| {
             workers::was_wrong(worker) && !workers::is_quarantined(worker)
         })),
@@ -193,4 +199,31 @@ fn sum_loads(all: &[SeenWorker<'_>]) -> ClusterLoad {
     sum.idle_cards.sort_by_key(|idle| Reverse(idle.count));
     sum.idle_cards.truncate(NAMED_MAX);
     sum
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cluster::made_up::{resting_worker, sound_worker};
+
+    #[test]
+    fn the_overview_of_many_workers_counts_the_failing_ones_and_names_those_that_rest() {
+        let mut statuses: Vec<_> = (0..20_000).map(sound_worker).collect();
+        for number in (0..20_000).step_by(100) {
+            let mut failing = resting_worker(number, "disk full");
+            if let Some(failures) = failing.failing.as_mut().filter(|_| number != 700) {
+                failures.rest_ms = None;
+            }
+            statuses[number as usize] = failing;
+        }
+        let seen: Vec<_> =
+            statuses.iter().map(|status| SeenWorker { status, is_current: true, units: None }).collect();
+        let selections = json!(select_workers(&seen));
+        assert_eq!(selections["failing"]["count"], 200);
+        assert_eq!(selections["failing"]["first"][0]["name"], "node-700");
+        assert_eq!(selections["failing"]["first"][0]["failing"]["reason"], "disk full");
+        assert!(selections.to_string().len() < 10_000);
+    }
 }

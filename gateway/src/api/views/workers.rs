@@ -7,7 +7,7 @@ use axum::{
     extract::{Query, State},
 };
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use wire::status::{Liveness, WorkerStatus};
 
 use crate::{
@@ -15,7 +15,11 @@ use crate::{
         paging::{PageQuery, RowPage, natural_order, unknown},
         state::{ApiResult, ApiState},
     },
-    cluster::{JobScope, units::UnitsOfWorker},
+    cluster::{
+        JobScope,
+        units::UnitsOfWorker,
+        workers::{self, WorkerDetail},
+    },
 };
 
 /// A worker with what else the gateway knows of it.
@@ -30,8 +34,11 @@ pub(super) struct SeenWorker<'v> {
 
 pub(super) type WorkerFilter = fn(&SeenWorker<'_>) -> bool;
 
+/// A brief answer about a large cluster has about this many cells.
+const SHARED_CELLS: usize = 1024;
+
 const UNKNOWN_UNITS: &str = "unknown units";
-const FILTERS: [(&str, WorkerFilter); 9] = [
+const FILTERS: [(&str, WorkerFilter); 10] = [
     ("here", is_here),
     ("busy", is_busy),
     ("idle", |worker| is_here(worker) && !is_busy(worker)),
@@ -40,6 +47,7 @@ const FILTERS: [(&str, WorkerFilter); 9] = [
     }),
     ("missing", is_missing),
     ("quarantined", |worker| is_quarantined(worker) || has_held_unit(worker)),
+    ("failing", is_failing),
     ("outvoted", was_wrong),
     ("faulty units", has_faulty_unit),
     (UNKNOWN_UNITS, |worker| worker.units.is_some_and(|units| !units.unknown.is_empty())),
@@ -70,10 +78,12 @@ fn has_held_unit(worker: &SeenWorker<'_>) -> bool {
     worker.status.faulty_units.iter().any(|unit| unit.quarantine.is_some())
 }
 
-pub(super) fn was_wrong(SeenWorker { status, .. }: &SeenWorker<'_>) -> bool {
-    status.dissents > 0
-        || status.equivocations > 0
-        || status.standing.iter().any(|engine| engine.failed_audits > 0)
+pub(super) fn is_failing(worker: &SeenWorker<'_>) -> bool {
+    worker.status.failing.is_some()
+}
+
+pub(super) fn was_wrong(worker: &SeenWorker<'_>) -> bool {
+    workers::was_wrong(worker.status)
 }
 
 /// The most important thing about a worker.
@@ -81,6 +91,7 @@ pub(super) fn was_wrong(SeenWorker { status, .. }: &SeenWorker<'_>) -> bool {
 #[serde(rename_all = "kebab-case")]
 enum WorkerCondition {
     Quarantined,
+    Failing,
     Missing,
     Outvoted,
     Busy,
@@ -92,6 +103,7 @@ fn condition(worker: &SeenWorker<'_>) -> WorkerCondition {
     match worker {
         _ if is_quarantined(worker) || has_held_unit(worker) => WorkerCondition::Quarantined,
         _ if is_missing(worker) => WorkerCondition::Missing,
+        _ if is_failing(worker) => WorkerCondition::Failing,
         _ if was_wrong(worker) => WorkerCondition::Outvoted,
         _ if is_busy(worker) => WorkerCondition::Busy,
         _ if is_here(worker) => WorkerCondition::Idle,
@@ -122,7 +134,8 @@ fn busiest_card_permille(status: &WorkerStatus) -> Option<u16> {
 fn searched_text(worker: &SeenWorker<'_>) -> String {
     let WorkerStatus { name, operator, engines, .. } = worker.status;
     let state = if worker.is_current { worker.status.state() } else { "" };
-    format!("{name}\n{operator}\n{state}\n{:?}\n{}", condition(worker), engines.join(", "))
+    let failure = worker.status.failing.as_ref().map_or("", |failures| &failures.reason);
+    format!("{name}\n{operator}\n{state}\n{failure}\n{:?}\n{}", condition(worker), engines.join(", "))
 }
 
 pub(in crate::api) async fn rows(
@@ -167,23 +180,88 @@ pub(in crate::api) async fn rows(
     query.page(view.workers.len(), &workers, |worker| worker.status.clone()).map(Json)
 }
 
-/// A worker in a few bytes.
+/// A worker in a few bytes, or several workers in the same condition.
 #[derive(Serialize, JsonSchema)]
 pub(in crate::api) struct WorkerCell {
+    /// The name of the first worker.
     name: String,
     is: WorkerCondition,
-    /// The busy share of its cores or of its busiest card, whichever is greater. Null if neither is known.
+    /// The busy share of its cores or of its busiest card, whichever is greater. Null if neither is known. Several workers
+    /// have their mean.
     permille: Option<u16>,
+    /// The number of workers, if there are several.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    count: Option<usize>,
 }
 
-pub(in crate::api) async fn cells(State(shared): State<ApiState>) -> ApiResult<Json<Vec<WorkerCell>>> {
+impl WorkerCell {
+    /// `workers` must not be empty.
+    fn of(workers: &[SeenWorker<'_>]) -> Self {
+        let share =
+            |worker: &SeenWorker<'_>| cores_permille(worker.status).max(busiest_card_permille(worker.status));
+        let shares = || workers.iter().filter_map(share).map(usize::from);
+        let mean = shares().sum::<usize>().checked_div(shares().count());
+        Self {
+            name: workers[0].status.name.clone(),
+            is: condition(&workers[0]),
+            permille: mean.and_then(|mean| u16::try_from(mean).ok()),
+            count: (workers.len() > 1).then_some(workers.len()),
+        }
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(in crate::api) struct CellsQuery {
+    /// `all` by default. With `brief`, more than 4,096 workers share about a thousand cells.
+    workers: Option<WorkerDetail>,
+}
+
+pub(in crate::api) async fn cells(
+    State(shared): State<ApiState>,
+    Query(query): Query<CellsQuery>,
+) -> ApiResult<Json<Vec<WorkerCell>>> {
     let view = shared.cluster.view(JobScope::Recent).await?;
-    let mut workers = seen(&view.workers, &shared);
-    sort_worst_first(&mut workers);
-    let cell = |worker: &SeenWorker<'_>| WorkerCell {
-        name: worker.status.name.clone(),
-        is: condition(worker),
-        permille: cores_permille(worker.status).max(busiest_card_permille(worker.status)),
-    };
-    Ok(Json(workers.iter().map(cell).collect()))
+    Ok(Json(cells_of(seen(&view.workers, &shared), query.workers.unwrap_or(WorkerDetail::All))))
+}
+
+fn cells_of(mut workers: Vec<SeenWorker<'_>>, detail: WorkerDetail) -> Vec<WorkerCell> {
+    if detail.names_all_of(workers.len()) {
+        sort_worst_first(&mut workers);
+        return workers.chunks(1).map(WorkerCell::of).collect();
+    }
+    // The coordinator's order is by key, so a worker keeps its place among those in its condition.
+    workers.sort_by_cached_key(condition);
+    let cell_workers = workers.len().div_ceil(SHARED_CELLS);
+    let conditions = workers.chunk_by(|one, other| condition(one) == condition(other));
+    conditions.flat_map(|alike| alike.chunks(cell_workers)).map(WorkerCell::of).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::cluster::made_up::{resting_worker, sound_worker};
+
+    fn cells_with_one_resting(sound: u32, detail: WorkerDetail) -> Vec<Value> {
+        let workers: Vec<_> =
+            (0..sound).map(sound_worker).chain([resting_worker(sound, "disk full")]).collect();
+        let seen = workers.iter().map(|status| SeenWorker { status, is_current: true, units: None });
+        cells_of(seen.collect(), detail).iter().map(|cell| json!(cell)).collect()
+    }
+
+    #[test]
+    fn the_cells_of_a_large_cluster_are_few_count_every_worker_and_hide_no_trouble() {
+        let cells = cells_with_one_resting(19_999, WorkerDetail::Brief);
+        assert!(json!(cells).to_string().len() < 100_000, "{} cells", cells.len());
+        assert_eq!(cells.iter().map(|cell| cell["count"].as_u64().unwrap_or(1)).sum::<u64>(), 20_000);
+        assert_eq!(cells[0], json!({ "name": "node-19999", "is": "failing", "permille": 250 }));
+        assert_eq!(cells[1], json!({ "name": "node-0", "is": "idle", "permille": 250, "count": 20 }));
+    }
+
+    #[test]
+    fn each_worker_has_a_cell_in_a_smaller_cluster_and_on_request() {
+        assert_eq!(cells_with_one_resting(4_095, WorkerDetail::Brief).len(), 4_096);
+        assert_eq!(cells_with_one_resting(4_096, WorkerDetail::All).len(), 4_097);
+    }
 }
