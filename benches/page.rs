@@ -13,8 +13,7 @@ use std::{
     env,
     error::Error,
     fs,
-    io::{Read, Write},
-    net::TcpStream,
+    ops::Deref,
     path::Path,
     process::{Command, ExitCode},
     sync::{
@@ -28,7 +27,8 @@ use std::{
 use quorate_benches::{
     arguments::measure_with,
     cluster::{BenchCluster, LoadKind},
-    executable::{BackgroundProcess, build_with, command, command_at, cpu_s_of, run},
+    executable::{build_with, command, cpu_s_of, run},
+    gateway::GatewayProcess,
     timing::Rounds,
 };
 use serde_json::Value;
@@ -45,8 +45,8 @@ const PAGE_ROUTES: [(&str, f64, f64); 7] = [
     ("outage", 1.0, f64::INFINITY),
     ("timeline?seconds=60", 1.0, 90_000.0),
     (WORK_ROUTE, 1.0, 10_000.0),
-    ("load", 2.0, 20_000.0),
-    ("units", 5.0, 10_000.0),
+    ("load?workers=brief", 2.0, 20_000.0),
+    ("units?workers=brief", 5.0, 10_000.0),
     ("peers", 2.0, 10_000.0),
 ];
 /// Stands for the route of the job that the overview names first.
@@ -68,44 +68,18 @@ fn main() -> ExitCode {
     measure_with("page", 50_000, measure)
 }
 
-struct GatewayProcess {
-    process: BackgroundProcess,
-    address: String,
-    key: String,
+/// A gateway with the requests of the page.
+struct ViewedGateway(GatewayProcess);
+
+impl Deref for ViewedGateway {
+    type Target = GatewayProcess;
+
+    fn deref(&self) -> &GatewayProcess {
+        &self.0
+    }
 }
 
-impl GatewayProcess {
-    fn start(cluster: &BenchCluster) -> Result<Self, Box<dyn Error>> {
-        let mut gateway =
-            command_at(&Path::new(cluster.client(&[]).get_program()).with_file_name("quorate-gateway"));
-        gateway.args(["--listen", "127.0.0.1:0"]).env("XDG_STATE_HOME", cluster.dir().join("gateway"));
-        let (process, line) =
-            BackgroundProcess::start(cluster.add_connection_args(&mut gateway), "the cluster at http://")?;
-        let url = line.split_once("http://").and_then(|(_, url)| url.trim().split_once("/#"));
-        let (address, key) = url.ok_or("the gateway did not print its address")?;
-        Ok(Self { process, address: address.to_owned(), key: key.to_owned() })
-    }
-
-    /// Sends an HTTP request on a new connection and returns the response body.
-    fn request(&self, request: &str, body: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
-        let Self { address, key, .. } = self;
-        let length = body.len();
-        let mut stream = TcpStream::connect(address)?;
-        write!(
-            stream,
-            "{request} HTTP/1.1\r\nHost: {address}\r\nAuthorization: Bearer {key}\r\nConnection: close\r\n\
-             Content-Length: {length}\r\n\r\n{body}"
-        )?;
-        let mut response = String::new();
-        stream.read_to_string(&mut response)?;
-        let (head, body) = response.split_once("\r\n\r\n").ok_or("the response headers are incomplete")?;
-        if head.starts_with("HTTP/1.1 2") { Ok(body.to_owned()) } else { Err(response.into()) }
-    }
-
-    fn get(&self, route: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
-        self.request(&format!("GET /api/v1/{route}"), "")
-    }
-
+impl ViewedGateway {
     fn wait_for_workers(&self, count: usize) -> Result<(), Box<dyn Error + Send + Sync>> {
         loop {
             let workers: Vec<Value> = serde_json::from_str(&self.get("workers")?)?;
@@ -201,7 +175,7 @@ fn measure_job_page(coordinator: &Path) -> Result<f64, Box<dyn Error>> {
     let dir = tempfile::tempdir()?;
     let mut cluster = BenchCluster::of_release(coordinator, dir.path())?;
     cluster.add_worker(&["--copies", &JOB_WORKERS.to_string()])?;
-    let gateway = GatewayProcess::start(&cluster)?;
+    let gateway = ViewedGateway(GatewayProcess::start(&cluster)?);
     gateway.wait_for_workers(JOB_WORKERS).map_err(boxed)?;
     let checks: Vec<String> = (0..JOB_TASKS).map(|number| format!("{number} + 1")).collect();
     let job = format!(
@@ -226,7 +200,7 @@ fn measure_job_page(coordinator: &Path) -> Result<f64, Box<dyn Error>> {
 }
 
 /// Checks for [`STREAM_SPAN`] that the search goes on.
-fn follow_search(gateway: &GatewayProcess) -> Result<(), Box<dyn Error>> {
+fn follow_search(gateway: &ViewedGateway) -> Result<(), Box<dyn Error>> {
     let started = Instant::now();
     while started.elapsed() < STREAM_SPAN {
         thread::sleep(Duration::from_secs(1));
@@ -238,7 +212,7 @@ fn follow_search(gateway: &GatewayProcess) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn measure_bytes(gateway: &GatewayProcess, worker_ids: &[u32]) -> Result<(), Box<dyn Error>> {
+fn measure_bytes(gateway: &ViewedGateway, worker_ids: &[u32]) -> Result<(), Box<dyn Error>> {
     // A thousand busy threads would starve the coordinator, and slow answers would pass for few bytes.
     for id in worker_ids {
         run(Command::new("chrt").args(["--idle", "--all-tasks", "--pid", "0", &id.to_string()]))?;
@@ -267,7 +241,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     for _ in 0..processes {
         worker_ids.push(cluster.add_worker(&["--copies", &copies.to_string()])?);
     }
-    let gateway = GatewayProcess::start(&cluster)?;
+    let gateway = ViewedGateway(GatewayProcess::start(&cluster)?);
     gateway.wait_for_workers(processes * copies).map_err(boxed)?;
     thread::scope(|scope| {
         let gateway = &gateway;
@@ -283,9 +257,8 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     for _ in 0..rounds {
         let mut times = Vec::new();
         for is_watched in [false, true] {
-            let spent_s = || {
-                Ok::<_, Box<dyn Error>>(cpu_s_of(cluster.coordinator_id())? + cpu_s_of(gateway.process.id())?)
-            };
+            let spent_s =
+                || Ok::<_, Box<dyn Error>>(cpu_s_of(cluster.coordinator_id())? + cpu_s_of(gateway.id())?);
             let before_s = spent_s()?;
             let decide = || cluster.rate(LoadKind::Single, items).map(drop);
             if is_watched {
@@ -309,7 +282,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
         return Err("the list of all jobs did not arrive".into());
     }
     println!("  all jobs for {VIEWERS} viewers at once: {:.0} ms", 1e3 * started.elapsed().as_secs_f64());
-    let status = fs::read_to_string(format!("/proc/{}/status", gateway.process.id()))?;
+    let status = fs::read_to_string(format!("/proc/{}/status", gateway.id()))?;
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or("unknown");
     println!("  peak memory of the gateway: {}", peak.trim());
     Ok(())

@@ -41,8 +41,16 @@ impl BenchCluster {
     /// # Errors
     /// Fails if the coordinator does not start.
     pub fn of_release(executable: &Path, dir: &Path) -> Result<Self, Box<dyn Error>> {
+        Self::with_arguments(executable, dir, &[])
+    }
+
+    /// Like [`Self::of_release`], with further `arguments` for `coordinator serve`.
+    ///
+    /// # Errors
+    /// Fails if the coordinator does not start.
+    pub fn with_arguments(executable: &Path, dir: &Path, arguments: &[&str]) -> Result<Self, Box<dyn Error>> {
         let state_dir = dir.join("coordinator");
-        let (coordinator, address) = serve(executable, &state_dir, &[])?;
+        let (coordinator, address) = serve(executable, &state_dir, arguments)?;
         let mut token = command_at(executable);
         token.args(["token", "--operator", "bench", "--state-dir"]).arg(&state_dir);
         let token = String::from_utf8(run(&mut token)?)?.trim().to_owned();

@@ -8,5 +8,6 @@ pub mod arguments;
 pub mod cluster;
 pub mod contender;
 pub mod executable;
+pub mod gateway;
 pub mod meter;
 pub mod timing;
