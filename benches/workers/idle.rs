@@ -12,7 +12,7 @@ use std::{
 
 use tokio::{
     sync::Semaphore,
-    time::{MissedTickBehavior, interval, sleep},
+    time::{MissedTickBehavior, interval},
 };
 use transport::{
     Backoff, ClientEndpoints, Connection, ConnectionConfig, Opening, Stream, blob::fetch_head, connect_from,
@@ -39,7 +39,7 @@ const JOINING_MAX: usize = 128;
 const CORES: u16 = 8;
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a real worker fetches the ledger's head.
-const HEAD_INTERVAL: Duration = Duration::from_mins(1);
+const HEAD_INTERVAL: Duration = Duration::from_mins(5);
 
 type SendableError = Box<dyn Error + Send + Sync>;
 
@@ -139,7 +139,7 @@ impl IdleSession {
         };
         let heads = async {
             while task::boxed(fetch_head(&connection)).await.is_some() {
-                sleep(HEAD_INTERVAL).await;
+                tokio::time::sleep(HEAD_INTERVAL).await;
             }
         };
         tokio::select! {

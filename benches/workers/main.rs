@@ -136,12 +136,12 @@ fn measure_processes(
     println!("{} worker processes, on {}", options.processes, coordinator.display());
     let dir = tempfile::tempdir()?;
     let mut cluster = BenchCluster::with_arguments(coordinator, dir.path(), arguments)?;
+    let [empty_cores] = cores_used([cluster.coordinator_id()], SETTLING_TIME, || Ok(()))?;
     for _ in 0..options.processes {
         cluster.add_worker(&[])?;
     }
-    thread::sleep(SETTLING_TIME);
-    let [cores] = cores_used([cluster.coordinator_id()], options.duration(), || Ok(()))?;
-    print_idle_cost(cores, options.processes);
+    let cores = measure_idle_cost(&cluster, options.processes, options.duration())?;
+    println!("  that includes what it uses without workers: {empty_cores:.3} cores");
     print_liveness(&cluster)?;
     Ok(cores)
 }
@@ -169,9 +169,7 @@ fn measure_fleet(coordinator: &Path, options: &WorkersOptions) -> Result<(), Box
         cpu_s_of(id)?
     );
 
-    thread::sleep(SETTLING_TIME);
-    let [cores] = cores_used([id], options.duration(), || Ok(()))?;
-    print_idle_cost(cores, options.workers);
+    measure_idle_cost(&cluster, options.workers, options.duration())?;
     let kb = resident_kb(id)?;
     let each_kb = (kb - empty_kb) / f64::from(options.workers);
     println!("  its memory: {each_kb:.0} kB for each worker, {:.0} MB in all", kb / 1e3);
@@ -215,11 +213,20 @@ fn print_answer(name: &str, ask: impl Fn() -> Result<usize, Box<dyn Error>>) -> 
     Ok(())
 }
 
-fn print_idle_cost(cores: f64, workers: u32) {
+/// Returns the coordinator's share of a core, once the cluster has settled.
+fn measure_idle_cost(
+    cluster: &BenchCluster,
+    workers: u32,
+    duration: Duration,
+) -> Result<f64, Box<dyn Error>> {
+    let measure = |duration| cores_used([cluster.coordinator_id()], duration, || Ok(()));
+    measure(SETTLING_TIME)?;
+    let [cores] = measure(duration)?;
     let each_ms = 1e3 * cores / f64::from(workers);
     println!(
         "  the coordinator's processor: {each_ms:.4} ms a second for each worker, {cores:.3} cores in all"
     );
+    Ok(cores)
 }
 
 /// A coordinator that had lost its workers would look cheap.

@@ -35,6 +35,8 @@ use super::{
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a new connection waits for a leader to become known or ready.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+/// From this many connections on, leader watches are asked for rare keep-alives. They then notice a restart later.
+const WATCH_CROWD_MIN: usize = 128;
 
 const NO_PEERS: &str = "this coordinator does not accept peers";
 
@@ -219,10 +221,11 @@ impl Acceptor {
 
     /// Sends the leadership status now and after every change.
     async fn stream_leader_status(&self, connection: &Connection, mut stream: Stream) {
+        let is_crowded = connection.listener_connections() >= WATCH_CROWD_MIN;
         let mut role = self.role.clone();
         loop {
             let leader_status = role.borrow_and_update().leader_status.clone();
-            let sent = LeaderStatus { is_crowded: connection.is_in_crowd(), ..leader_status.clone() };
+            let sent = LeaderStatus { is_crowded, ..leader_status.clone() };
             if stream.writer.send(&sent).await.is_err() {
                 return;
             }

@@ -5,6 +5,7 @@
 use std::{convert::Infallible, io, time::Duration};
 
 use cli::known_coordinators::{KnownCoordinator, KnownCoordinators};
+use tokio::time::Instant;
 use tracing::{debug, warn};
 use transport::{
     Connection, WaysIn, blob::fetch_head, known_roster::KnownRoster, leader_watch::CoordinatorAddresses, task,
@@ -12,8 +13,10 @@ use transport::{
 
 use crate::config::WorkerConfig;
 
-/// How often the worker fetches the ledger head.
-const HEAD_POLL_INTERVAL: Duration = Duration::from_mins(1);
+/// How often the worker looks for new addresses of its group.
+const ADDRESS_POLL_INTERVAL: Duration = Duration::from_mins(1);
+/// How often the worker fetches the ledger head. A fetch costs the coordinator as much as several heartbeats.
+const HEAD_POLL_INTERVAL: Duration = Duration::from_mins(5);
 
 /// Returns whether the coordinator has admitted this worker before.
 pub(crate) async fn is_known(config: &WorkerConfig) -> bool {
@@ -79,6 +82,7 @@ pub(crate) async fn watch_ledger(
         return std::future::pending().await;
     }
     let mut has_warned = false;
+    let mut head_due = Instant::now();
     let mut recorded = config.coordinator.address.clone();
     loop {
         if let Some(addresses) = coordinators
@@ -89,7 +93,10 @@ pub(crate) async fn watch_ledger(
             record_address(config, addresses.clone()).await;
             recorded = addresses;
         }
-        if let Some(head) = fetch_head(connection).await {
+        if Instant::now() >= head_due
+            && let Some(head) = fetch_head(connection).await
+        {
+            head_due = Instant::now() + HEAD_POLL_INTERVAL;
             let key = config.coordinator.key;
             let compared = with_known(config, move |known| known.check_head(key, &head)).await;
             debug!(entries = head.head.tree.size, "looked at the ledger");
@@ -102,7 +109,7 @@ pub(crate) async fn watch_ledger(
                 _ => {}
             }
         }
-        tokio::time::sleep(HEAD_POLL_INTERVAL).await;
+        tokio::time::sleep(ADDRESS_POLL_INTERVAL).await;
     }
 }
 

@@ -176,7 +176,7 @@ impl Default for ListenerConfig {
             handshakes_max: 64,
             handshake_time_slice: Duration::from_millis(500),
             connections_max: WORKERS_MAX + CLIENTS_MAX,
-            crowd_min: 64,
+            crowd_min: 32,
         }
     }
 }

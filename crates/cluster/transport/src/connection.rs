@@ -60,7 +60,7 @@ struct ConnectionInner {
 /// A connection's slot in the listener, released when the last handle is dropped.
 pub(crate) struct ListenerSlot {
     pub(crate) _permit: OwnedSemaphorePermit,
-    pub(crate) is_in_crowd: bool,
+    pub(crate) connection_count: usize,
 }
 
 /// A handle that does not keep its connection open.
@@ -138,11 +138,10 @@ impl Connection {
         self.shared.carrier.is_some()
     }
 
-    /// Returns whether a crowded listener has accepted the connection. That listener is
-    /// [patient](ConnectionConfig::patient) with it.
+    /// Returns how many connections the listener had once it had accepted this one, or 0 if this side has opened it.
     #[must_use]
-    pub fn is_in_crowd(&self) -> bool {
-        self.shared.slot.as_ref().is_some_and(|slot| slot.is_in_crowd)
+    pub fn listener_connections(&self) -> usize {
+        self.shared.slot.as_ref().map_or(0, |slot| slot.connection_count)
     }
 
     /// Returns the path MTU discovered so far for outgoing datagrams.

@@ -124,7 +124,6 @@ struct Established {
     /// `None` if the peer presented no Ed25519 key.
     peer: Option<NodeId>,
     remote_address: SocketAddr,
-    is_in_crowd: bool,
 }
 
 struct HandshakeFailed {
@@ -331,21 +330,20 @@ impl Listener {
             && let Some(arrival) = self.waiting.pop_front()
         {
             let key = self.config.connection.certificates.is_some().then(|| self.key.clone());
-            let is_crowded = self.is_crowded();
-            let server = self.server_for(&arrival, is_crowded);
+            let server = self.server_for(&arrival);
             let limit = self.config.handshake_timeout;
-            let handshake = self.handshakes.spawn(run_handshake(arrival, server, key, limit, is_crowded));
+            let handshake = self.handshakes.spawn(run_handshake(arrival, server, key, limit));
             self.by_age.push_back((Instant::now(), handshake));
         }
     }
 
-    /// Counts the handshakes too, because many workers arrive at once after a restart.
-    fn is_crowded(&self) -> bool {
-        let slots = self.config.connections_max.min(Semaphore::MAX_PERMITS);
-        slots - self.slots.available_permits() + self.by_age.len() >= self.config.crowd_min
+    fn connection_count(&self) -> usize {
+        self.config.connections_max.min(Semaphore::MAX_PERMITS) - self.slots.available_permits()
     }
 
-    fn server_for(&self, arrival: &IncomingAttempt, is_crowded: bool) -> Arc<ServerConfig> {
+    fn server_for(&self, arrival: &IncomingAttempt) -> Arc<ServerConfig> {
+        // The handshakes count too, because many workers arrive at once after a restart.
+        let is_crowded = self.connection_count() + self.by_age.len() >= self.config.crowd_min;
         let transport = match (arrival.carrier.is_some(), is_crowded) {
             (false, false) => return Arc::clone(&self.server),
             (false, true) => Arc::clone(&self.patient),
@@ -376,7 +374,7 @@ impl Listener {
 
     /// Assigns a slot to an established connection, or closes it if the last slot was taken in the meantime.
     fn admit(&mut self, established: Established) -> Option<Connection> {
-        let Established { connection, carrier, peer, remote_address, is_in_crowd } = established;
+        let Established { connection, carrier, peer, remote_address } = established;
         let Some(peer) = peer else {
             self.note_failure(&HandshakeFailed { remote_address, reason: HandshakeFault::NoKey });
             connection.close(CloseCode::BadInput.to_quinn(), b"the handshake showed no Ed25519 key");
@@ -390,7 +388,7 @@ impl Listener {
             return None;
         };
         self.statistics.accepted += 1;
-        let slot = ListenerSlot { _permit: slot, is_in_crowd };
+        let slot = ListenerSlot { _permit: slot, connection_count: self.connection_count() };
         let connection = Connection::new(connection, carrier, peer, &self.config.connection, Some(slot));
         if connection.is_over_tcp() {
             // A search for dropped connections at each arrival would take quadratic time.
@@ -441,7 +439,6 @@ async fn run_handshake(
     server: Arc<ServerConfig>,
     key: Option<SecretKey>,
     limit: Duration,
-    is_in_crowd: bool,
 ) -> Result<Established, HandshakeFailed> {
     let IncomingAttempt { incoming, carrier } = arrival;
     let remote_address = incoming.remote_address();
@@ -457,7 +454,7 @@ async fn run_handshake(
             }
             None => tls::peer_of(&connection),
         };
-        Ok(Established { connection, carrier: carrier.clone(), peer, remote_address, is_in_crowd })
+        Ok(Established { connection, carrier: carrier.clone(), peer, remote_address })
     };
     let established = async {
         let ended = Carrier::unless_ended(carrier.as_ref(), established).await;

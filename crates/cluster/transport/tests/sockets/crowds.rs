@@ -52,7 +52,7 @@ async fn only_a_connection_whose_two_sides_are_patient_outlasts_a_silence() {
     let mut first = RelayedPair::connect(&mut listener, &brisk().patient()).await;
     let impatient = RelayedPair::connect(&mut listener, &brisk()).await;
     let patient = RelayedPair::connect(&mut listener, &brisk().patient()).await;
-    assert!(!first.server.is_in_crowd() && impatient.server.is_in_crowd() && patient.server.is_in_crowd());
+    assert_eq!([&first, &impatient, &patient].map(|pair| pair.server.listener_connections()), [1, 2, 3]);
 
     // These keep-alives take longer than the short idle timeout. One side's keep-alives suffice for a connection.
     first.relay.carried(60).await;
