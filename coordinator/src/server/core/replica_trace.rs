@@ -164,7 +164,9 @@ impl Core {
 
     pub(super) fn timeline_view(&self, query: TimelineQuery) -> TimelineView {
         let state = self.state();
-        let owners = self.driver.machine().workers().filter_map(|(worker, record)| {
+        let is_asked = |worker: &NodeId| query.worker.is_none_or(|asked| asked == *worker);
+        let workers = self.driver.machine().workers().filter(|(worker, _)| is_asked(worker));
+        let owners = workers.filter_map(|(worker, record)| {
             let cards = self.connections.worker(worker).into_iter().flat_map(ConnectedWorker::cards);
             let place = |unit: Unit| {
                 let is_held = state.standings().quarantined_engines(&worker).contains(unit.engine())

@@ -233,6 +233,7 @@ impl Core {
                 draining: record.draining,
                 leases: record.leases,
                 ballots: record.ballots,
+                failing: self.driver.machine().failures(&worker, self.clock.now_ms()),
                 rates: self.timeline.worker_rates(worker),
                 ..queries::worker(self.state(), worker, self.live_units(worker))?
             };

@@ -53,8 +53,14 @@ struct ConnectionInner {
     peer: NodeId,
     opening_timeout: Duration,
     fetches: Semaphore,
-    /// The connection's slot in the listener, released when the last handle is dropped.
-    _slot: Option<OwnedSemaphorePermit>,
+    /// `None` if this side has opened the connection.
+    slot: Option<ListenerSlot>,
+}
+
+/// A connection's slot in the listener, released when the last handle is dropped.
+pub(crate) struct ListenerSlot {
+    pub(crate) _permit: OwnedSemaphorePermit,
+    pub(crate) connection_count: usize,
 }
 
 /// A handle that does not keep its connection open.
@@ -73,7 +79,7 @@ impl Connection {
         carrier: Option<Carrier>,
         peer: NodeId,
         config: &ConnectionConfig,
-        slot: Option<OwnedSemaphorePermit>,
+        slot: Option<ListenerSlot>,
     ) -> Self {
         let fetches = Semaphore::new(FETCHES_MAX);
         let opening_timeout = config.opening_timeout;
@@ -84,7 +90,7 @@ impl Connection {
             peer,
             opening_timeout,
             fetches,
-            _slot: slot,
+            slot,
         });
         let connection = Self { shared };
         if let Some(carrier) = &connection.shared.carrier {
@@ -130,6 +136,12 @@ impl Connection {
     #[must_use]
     pub fn is_over_tcp(&self) -> bool {
         self.shared.carrier.is_some()
+    }
+
+    /// Returns how many connections the listener had once it had accepted this one, or 0 if this side has opened it.
+    #[must_use]
+    pub fn listener_connections(&self) -> usize {
+        self.shared.slot.as_ref().map_or(0, |slot| slot.connection_count)
     }
 
     /// Returns the path MTU discovered so far for outgoing datagrams.

@@ -17,7 +17,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use quinn::{Endpoint, Incoming, ServerConfig, TokioRuntime};
+use quinn::{Endpoint, Incoming, ServerConfig, TokioRuntime, TransportConfig};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     task::{AbortHandle, JoinSet},
@@ -29,7 +29,7 @@ use wire::identity::{NodeId, SecretKey};
 use crate::{
     close::{CloseCode, ConnectionLost, truncated},
     config::{ListenerConfig, endpoint_config},
-    connection::{Connection, WeakConnection},
+    connection::{Connection, ListenerSlot, WeakConnection},
     key_proof,
     organisation::{CertificateFileError, CertificateFiles},
     port::UdpPort,
@@ -91,6 +91,8 @@ pub struct Listener {
     over_tcp: Vec<WeakConnection>,
     /// The configuration for new handshakes.
     server: Arc<ServerConfig>,
+    /// Replaces the transport settings of `server` while the listener is crowded.
+    patient: Arc<TransportConfig>,
     key: SecretKey,
     config: ListenerConfig,
     /// The modification times of the certificate files in use.
@@ -180,6 +182,7 @@ impl Listener {
             tcp,
             over_tcp: Vec::new(),
             server,
+            patient: Arc::new(config.connection.patient_listener().to_quinn()),
             key: key.clone(),
             config,
             certificates_modified,
@@ -327,14 +330,29 @@ impl Listener {
             && let Some(arrival) = self.waiting.pop_front()
         {
             let key = self.config.connection.certificates.is_some().then(|| self.key.clone());
-            let mut server = Arc::clone(&self.server);
-            if arrival.carrier.is_some() {
-                Arc::make_mut(&mut server).transport_config(tcp::transport_config(&self.config.connection));
-            }
+            let server = self.server_for(&arrival);
             let limit = self.config.handshake_timeout;
             let handshake = self.handshakes.spawn(run_handshake(arrival, server, key, limit));
             self.by_age.push_back((Instant::now(), handshake));
         }
+    }
+
+    fn connection_count(&self) -> usize {
+        self.config.connections_max.min(Semaphore::MAX_PERMITS) - self.slots.available_permits()
+    }
+
+    fn server_for(&self, arrival: &IncomingAttempt) -> Arc<ServerConfig> {
+        // The handshakes count too, because many workers arrive at once after a restart.
+        let is_crowded = self.connection_count() + self.by_age.len() >= self.config.crowd_min;
+        let transport = match (arrival.carrier.is_some(), is_crowded) {
+            (false, false) => return Arc::clone(&self.server),
+            (false, true) => Arc::clone(&self.patient),
+            (true, false) => tcp::transport_config(&self.config.connection),
+            (true, true) => tcp::transport_config(&self.config.connection.patient_listener()),
+        };
+        let mut server = ServerConfig::clone(&self.server);
+        server.transport_config(transport);
+        Arc::new(server)
     }
 
     /// Returns when the oldest handshake's time slice expires, or `None` if no peer is waiting.
@@ -370,9 +388,14 @@ impl Listener {
             return None;
         };
         self.statistics.accepted += 1;
+        let slot = ListenerSlot { _permit: slot, connection_count: self.connection_count() };
         let connection = Connection::new(connection, carrier, peer, &self.config.connection, Some(slot));
         if connection.is_over_tcp() {
-            self.over_tcp.retain(|known| known.upgrade().is_some());
+            // A search for dropped connections at each arrival would take quadratic time.
+            if self.over_tcp.len() == self.over_tcp.capacity() {
+                self.over_tcp.retain(|known| known.upgrade().is_some());
+                self.over_tcp.reserve(self.over_tcp.len());
+            }
             self.over_tcp.push(connection.downgrade());
         }
         Some(connection)

@@ -120,7 +120,7 @@ pub const CONFIG_FILE_BYTES_MAX: u64 = 64 * 1024;
 pub const ATTACHED_FILE_BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// The size of a piece of a long file. Only the last piece is shorter.
 pub const PIECE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The number of recently used pieces that a coordinator or a worker retains for later jobs.
+/// The number of recently used pieces that a coordinator retains for later jobs.
 pub const PIECES_CACHED_MAX: usize = 1280;
 /// The pieces that the open jobs of one coordinator read.
 pub const PIECES_OPEN: SharedLimit = SharedLimit { shared: 4096, reserve: 1024, modest: 256 };
@@ -356,8 +356,6 @@ pub const VALUE_DIGITS_MAX: u32 = 1000;
 pub const REPLICAS_MAX: u32 = 1000;
 pub const LEASE_MS_MIN: u64 = 1_000;
 pub const LEASE_MS_MAX: u64 = 24 * 3600 * 1000;
-/// The maximum number of times that progress can renew a lease.
-pub const LEASE_RENEWALS_MAX: u32 = 1_000_000;
 
 /// The minimum interval between two heartbeats of a worker.
 pub const HEARTBEAT_MS_MIN: u64 = 100;
@@ -372,8 +370,8 @@ pub const SUSPICION_THRESHOLD_MAX: u8 = 16;
 /// The number of intervals between a worker's messages that the failure detector retains.
 pub const LIVENESS_WINDOW_MAX: usize = 64;
 
-/// The maximum number of workers connected to one coordinator.
-pub const WORKERS_MAX: usize = 4096;
+/// The number of workers for which one coordinator has room.
+pub const WORKERS_MAX: usize = 32 * 1024;
 /// A worker is disconnected once this many of its messages have been rejected. An honest worker may report
 /// all of its replicas late, so the limit is twice the number of replicas that a worker with the most slots
 /// can have in flight.
@@ -461,8 +459,9 @@ pub const WRONG_ROUNDS_REPORTED_MAX: usize = 4;
 pub const WORKLOAD_TASKS_MAX: usize = 1024;
 /// The maximum number of units with a record. Beyond it, the workers that were updated least recently lose theirs.
 pub const UNIT_RECORDS_MAX: usize = 512 * 1024;
-/// The maximum number of workers whose activity and recent dissents are kept.
-pub const REMEMBERED_WORKERS_MAX: usize = 2 * WORKERS_MAX;
+/// The maximum number of workers whose activity and recent dissents are kept. The state that follows from a ledger depends
+/// on it, so all versions must have the same.
+pub const REMEMBERED_WORKERS_MAX: usize = 8192;
 /// The number of hours in a worker's activity.
 pub const ACTIVITY_HOURS_MAX: usize = 48;
 /// The number of jobs in a worker's activity.

@@ -153,7 +153,9 @@ impl Machine {
     fn settle_for_few_failures(&mut self, task: TaskKey) {
         let Some(job) = self.jobs.get_mut(&task.job) else { return };
         let fails_everywhere = job.failing_workers.is_everybody();
-        if let Some(tally) = job.tallies.get_mut(task.index).filter(|tally| fails_everywhere || tally.has_fallback) {
+        if let Some(tally) =
+            job.tallies.get_mut(task.index).filter(|tally| fails_everywhere || tally.has_fallback)
+        {
             tally.settle_for_few_failures();
         }
     }

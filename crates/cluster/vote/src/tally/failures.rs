@@ -68,7 +68,8 @@ impl Tally {
 
     /// Asks no further worker if as many have failed as the vote has seats.
     pub(crate) fn settle_for_few_failures(&mut self) {
-        self.failures.are_enough = self.failures.unexpected >= self.rules.seats.max(self.rules.acceptance.quorum);
+        self.failures.are_enough =
+            self.failures.unexpected >= self.rules.seats.max(self.rules.acceptance.quorum);
     }
 
     /// Records that a worker has too little memory. That is no failure: the task waits for a larger worker.
