@@ -188,7 +188,7 @@ pub enum Liveness {
     /// The worker has been silent for longer than its usual message intervals predict. It keeps its leases
     /// but gets no new ones.
     Suspect,
-    /// The worker has been silent for twice that time, or is disconnected. Its leases are released and it
+    /// The worker has been silent for twice that time, or is disconnected. Others take up its tasks, and it
     /// belongs to no electorate. It rejoins with its next message.
     Standby,
 }

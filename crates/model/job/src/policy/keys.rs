@@ -65,7 +65,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "max_replicas",
         default: "9, or more if the other keys need it",
         bounds: "`quorum` + `tolerate` to 1000",
-        description: "the maximum number of replicas of a disputed task",
+        description: "the maximum number of replicas of a disputed task, and of workers that compute one task at once",
         example: "`max_replicas = 9`",
         read: |key, table, draft, faults| {
             store_field(
@@ -99,7 +99,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "lease",
         default: "`\"60s\"`",
         bounds: "`\"1s\"` to `\"1day\"`",
-        description: "how long a worker may be silent about a task",
+        description: "how long a worker may be silent about a task before another is asked too",
         example: "`lease = \"60s\"`",
         read: |key, table, draft, faults| store_field(duration(key, table, faults), &mut draft.lease_ms),
         format: |policy| string(&format!("{}ms", policy.lease_ms)),
