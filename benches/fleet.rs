@@ -43,7 +43,9 @@ fn main() -> ExitCode {
             }
             let reports: Vec<FleetReport> = (1..=seeds as u64).map(|seed| run_fleet(&plan(seed))).collect();
             for (seed, report) in (1..).zip(&reports) {
-                report.violation.iter().for_each(|violation| eprintln!("seed {seed}: {violation}"));
+                for violation in &report.violation {
+                    eprintln!("seed {seed}: {violation}");
+                }
             }
             let accepted: Vec<&FleetReport> =
                 reports.iter().filter(|report| report.violation.is_none()).collect();

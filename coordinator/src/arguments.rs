@@ -276,8 +276,8 @@ pub enum CoordinatorCommand {
     /// Simulate the vote with lying workers and a bad network
     ///
     /// The command needs no cluster. By default it shows a few rounds of voting in one simulated cluster.
-    /// With --referendums or --peer-worlds it runs a campaign: it simulates many random clusters, called
-    /// worlds, and prints a table.
+    /// With --referendums, --fleets or --peer-worlds it runs a campaign: it simulates many random clusters,
+    /// called worlds, and prints a table.
     ///
     /// The exit code is 1 if the simulation violates an invariant.
     #[command(after_help = examples::SIMULATE)]

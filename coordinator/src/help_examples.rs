@@ -351,7 +351,10 @@ pub(crate) const SIMULATE: &str = "Examples:
   coordinator simulate --nodes 10 --faulty 3 --faults network
 
   # Check the invariants in 10,000 votes with random faults
-  coordinator simulate --referendums 10000";
+  coordinator simulate --referendums 10000
+
+  # Check that the jobs of 200 small fleets end accepted, though their workers come and go
+  coordinator simulate --fleets 200";
 
 pub(crate) const BENCH: &str = "Examples:
   # Measure a cluster of three workers on this machine

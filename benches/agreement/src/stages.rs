@@ -251,6 +251,7 @@ impl StageHarness {
                     audit,
                     witness,
                     cpu_suffices,
+                    ticket_seat: _,
                 } => {
                     let lease = Lease {
                         question: false,

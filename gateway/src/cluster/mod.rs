@@ -266,7 +266,7 @@ impl ClusterHandle {
 
     async fn fetch_view(&self, scope: JobScope) -> Result<ClusterView, ApiError> {
         let client = self.client().await?;
-        Ok(ClusterView::fetch(&client, scope, self.leader_workers.recent(&client)).await?)
+        Ok(Box::pin(ClusterView::fetch(&client, scope, self.leader_workers.recent(&client))).await?)
     }
 
     /// Lists the workers anew, or returns the recent list of a large cluster.

@@ -192,7 +192,9 @@ impl<D: Decider> Fleet<'_, D> {
     }
 
     fn report(mut self, violation: Option<Violation>) -> FleetReport {
-        (0..self.workers.len()).for_each(|place| self.advance(place));
+        for place in 0..self.workers.len() {
+            self.advance(place);
+        }
         #[expect(clippy::cast_precision_loss, reason = "the figures are only shown")]
         let ratio = |above: u64, below: u64| above as f64 / below.max(1) as f64;
         let once_us = self.plan.work_ms() * 1000;
@@ -396,7 +398,9 @@ impl<D: Decider> Fleet<'_, D> {
         let computed = worker.running().filter(|held| answers_at_once || held.done_us == held.needed_us);
         let computed: Vec<u64> = computed.map(|held| held.replica.index).collect();
         if worker.is_on && !computed.is_empty() {
-            computed.into_iter().for_each(|index| self.cast(place, index));
+            for index in computed {
+                self.cast(place, index);
+            }
             self.compute(place);
         }
     }

@@ -30,6 +30,12 @@ impl Durations {
         }
     }
 
+    /// Forgets the times of the last stage, which would make the replicas of a longer one look late. Its heavy tasks stay
+    /// the best guess at whether the next ones are long.
+    pub(super) fn begin_stage(&mut self) {
+        self.finished.clear();
+    }
+
     /// Notes that a heavy task has been running for this time.
     pub(crate) fn note_running(&mut self, elapsed_ms: u64) {
         if elapsed_ms > LONG_TASK_MS {

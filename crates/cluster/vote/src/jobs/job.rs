@@ -481,8 +481,7 @@ impl Job {
         self.tasks = Some(tasks);
         self.growth = Growth::Possible;
         self.is_light_question = false;
-        // The durations of earlier tasks say nothing about those of this stage.
-        self.durations = Durations::default();
+        self.durations.begin_stage();
         self.skip_opened();
     }
 

@@ -58,7 +58,9 @@ impl Machine {
         let jobs: Vec<JobId> =
             self.jobs.iter().filter(|(_, job)| job.has_heavy_tasks_next()).map(|(id, _)| id).collect();
         for id in &jobs {
-            self.jobs.get_mut(id).into_iter().for_each(|job| job.is_held = true);
+            if let Some(job) = self.jobs.get_mut(id) {
+                job.is_held = true;
+            }
         }
         let ends_ms = self.now_ms + ROLL_CALL_FIRST_MS;
         let ends_ms_max = self.now_ms + ROLL_CALL_MS_MAX;
@@ -67,8 +69,10 @@ impl Machine {
 
     pub(super) fn answer_roll_call(&mut self, worker: &NodeId) {
         let Some(roll_call) = &mut self.roll_call else { return };
-        roll_call.missing.remove(worker);
-        roll_call.ends_ms = roll_call.ends_ms_max.min(self.now_ms + ROLL_CALL_QUIET_MS);
+        // Only a worker that was missing prolongs the wait.
+        let limit_ms =
+            if roll_call.missing.remove(worker) { roll_call.ends_ms_max } else { roll_call.ends_ms };
+        roll_call.ends_ms = limit_ms.min(self.now_ms + ROLL_CALL_QUIET_MS);
         if roll_call.missing.is_empty() {
             self.end_roll_call();
         }
@@ -76,7 +80,9 @@ impl Machine {
 
     pub(super) fn end_roll_call(&mut self) {
         for id in self.roll_call.take().map(|roll_call| roll_call.jobs).unwrap_or_default() {
-            self.jobs.get_mut(&id).into_iter().for_each(|job| job.is_held = false);
+            if let Some(job) = self.jobs.get_mut(&id) {
+                job.is_held = false;
+            }
             self.schedule.add(id, &self.jobs);
         }
     }
@@ -184,6 +190,9 @@ impl Machine {
         let Some(issued) = tally.replica(replica.number).filter(|issued| issued.is_interrupted()) else {
             return;
         };
+        if !tally.is_open() && tally.vacant_seats() == 0 {
+            return self.dismiss(id, replica);
+        }
         let placement = issued.placement();
         let fits = self.roster.get(&id).is_some_and(|worker| {
             worker.operator == issued.operator && dispatch::can_take(tally, worker, &placement)
@@ -251,7 +260,9 @@ impl Machine {
     pub(super) fn note_forfeit(&mut self, worker: NodeId, task: TaskKey) {
         let is_ticketed = self.jobs.tally(task).is_some_and(|tally| tally.terms().weight == Weight::Heavy);
         if is_ticketed && self.earns_tickets(&worker) {
-            self.roster.forfeits_mut(&worker).into_iter().for_each(|forfeits| forfeits.push(task));
+            if let Some(forfeits) = self.roster.forfeits_mut(&worker) {
+                forfeits.push(task);
+            }
         }
     }
 

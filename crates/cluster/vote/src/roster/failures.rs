@@ -101,7 +101,9 @@ impl FailureRecord {
     /// Records a completed task. Returns the tasks whose failure that confirms: they are not the worker's fault.
     pub(crate) fn note_completion(&mut self, weight: Weight) -> Vec<TaskKey> {
         let class = TaskClass::of(weight);
-        self.completions[..=class as usize].iter_mut().for_each(|count| *count += 1);
+        for count in &mut self.completions[..=class as usize] {
+            *count += 1;
+        }
         if self.strikes.take_if(|strikes| strikes.class <= class).is_some() {
             self.rests_until_ms = None;
         }

@@ -182,7 +182,7 @@ impl WorkerRoster {
             self.enrol(*id, enrolment.operator.clone(), enrolment.engines.clone());
             if !state.members().unlisted.contains(id) {
                 self.change(id, |worker| {
-                    worker.absence = Some(Absence { since_ms: now_ms, is_orderly: true })
+                    worker.absence = Some(Absence { since_ms: now_ms, is_orderly: true });
                 });
             }
         }

@@ -137,12 +137,12 @@ impl Tally {
 
     /// Chooses the seat of a new computation: one that nobody holds, if there is any.
     pub(super) fn choose_seat(&mut self, operator: &str) -> u32 {
-        let used = self.seats_used;
-        if !self.shares_seats && used < self.seats {
+        let filled = self.seats_used;
+        if !self.shares_seats && filled < self.seats {
             self.seats_used += 1;
             // Each leader begins at another seat, so that the holders of earlier leaders' tickets spread over all.
             let first = self.rules.first_number % self.rules.seats;
-            return if used < self.rules.seats { (first + used) % self.rules.seats } else { used };
+            return if filled < self.rules.seats { (first + filled) % self.rules.seats } else { filled };
         }
         self.shares_seats = true;
         let has_one_voice = self.rules.acceptance.spread.iter().any(|(axis, _)| *axis == Axis::Operator);
@@ -154,7 +154,9 @@ impl Tally {
             seat.has_same_operator |= has_one_voice && *issued.operator == *operator;
         }
         for voted in self.voted_seats() {
-            uses.get_mut(voted as usize).into_iter().for_each(|seat| seat.is_taken = true);
+            if let Some(seat) = uses.get_mut(voted as usize) {
+                seat.is_taken = true;
+            }
         }
         let rank = |(_, seat): &(u32, SeatUse)| (seat.is_taken, !seat.has_same_operator, seat.holders);
         (0..).zip(uses).min_by_key(rank).map_or(0, |(seat, _)| seat)

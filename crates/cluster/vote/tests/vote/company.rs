@@ -41,7 +41,9 @@ fn the_quorum_gets_the_fastest_formulas_and_a_dispute_adds_one_replica() {
     let [third] = cluster.busy()[..] else { panic!("one more replica follows") };
     cluster.answer(third);
     // The third replica may have repeated the right answer's formula, if it was to differ from the wrong one's.
-    cluster.busy().into_iter().for_each(|worker| cluster.answer(worker));
+    for worker in cluster.busy() {
+        cluster.answer(worker);
+    }
     assert!(cluster.is_accepted(0));
 }
 
@@ -127,9 +129,13 @@ fn workers_that_share_a_seat_cast_one_ballot() {
 fn sleepers_keep_their_replicas_and_their_ballots_count() {
     let mut cluster = with_job(5, Policy::default(), HeavyTasks::unknown(1));
     let first = cluster.busy();
-    first[..2].iter().for_each(|worker| cluster.set_asleep(*worker, true));
+    for worker in &first[..2] {
+        cluster.set_asleep(*worker, true);
+    }
     cluster.pass_s(18, |_, _| 0);
-    first[..2].iter().for_each(|worker| cluster.set_asleep(*worker, false));
+    for worker in &first[..2] {
+        cluster.set_asleep(*worker, false);
+    }
     cluster.pass_s(1, |_, _| 0);
     assert_eq!((cluster.busy().len(), cluster.cancelled.len()), (5, 0));
     for worker in &first[..2] {
@@ -146,7 +152,9 @@ fn no_more_than_max_replicas_workers_compute_a_task_at_once() {
         absent.push(cluster.busy()[0]);
         cluster.leave(cluster.busy()[0]);
     }
-    absent.into_iter().for_each(|worker| cluster.reconnect(worker));
+    for worker in absent {
+        cluster.reconnect(worker);
+    }
     assert_eq!(cluster.busy().len(), 4);
 }
 
@@ -155,13 +163,17 @@ fn heartbeats_become_rarer_as_the_cluster_grows_and_no_steady_worker_is_suspect(
     let mut cluster = LongCluster::new(64);
     cluster.pass_s(1, |_, _| 0);
     assert!(cluster.paces_ms.is_empty());
-    (64..300).for_each(|worker| cluster.start(worker, Vec::new()));
+    for worker in 64..300 {
+        cluster.start(worker, Vec::new());
+    }
     cluster.pass_s(1, |_, _| 0);
     assert!(cluster.paces_ms.len() == 300 && cluster.paces_ms.values().all(|pace_ms| *pace_ms == 8000));
     cluster.set_asleep(0, true);
     cluster.pass_s(8, |_, _| 0);
     assert!(cluster.machine.workers().all(|(_, record)| record.liveness == wire::status::Liveness::Alive));
-    (3..300).for_each(|worker| cluster.leave(worker));
+    for worker in 3..300 {
+        cluster.leave(worker);
+    }
     cluster.pass_s(1, |_, _| 0);
     assert_eq!(cluster.paces_ms[&1], 1000);
 }

@@ -39,7 +39,9 @@ fn failures_of(cluster: &LongCluster, worker: u16) -> Option<WorkerFailures> {
 fn a_task_waits_for_busy_sound_workers_however_many_broken_ones_fail_it() {
     let mut cluster = LongCluster::new(2);
     cluster.submit(Policy::default(), HeavyTasks::long(2));
-    (2..42).for_each(|worker| cluster.start(worker, Vec::new()));
+    for worker in 2..42 {
+        cluster.start(worker, Vec::new());
+    }
     assert_eq!(fail_all(&mut cluster, |worker, _| worker >= 2), 40);
     assert!(cluster.verdicts.is_empty());
     for _ in 0..2 {
@@ -57,12 +59,18 @@ fn a_task_waits_for_sound_workers_that_are_away_but_not_for_ever() {
     for returns in [true, false] {
         let mut cluster = LongCluster::new(2);
         cluster.submit(Policy::default(), HeavyTasks::long(1));
-        (0..2).for_each(|worker| cluster.leave(worker));
-        (2..5).for_each(|worker| cluster.start(worker, Vec::new()));
+        for worker in 0..2 {
+            cluster.leave(worker);
+        }
+        for worker in 2..5 {
+            cluster.start(worker, Vec::new());
+        }
         fail_all(&mut cluster, |_, _| true);
         assert!(cluster.verdicts.is_empty() && cluster.waiting().contains(FULL), "{}", cluster.waiting());
         if returns {
-            (0..2).for_each(|worker| cluster.start(worker, Vec::new()));
+            for worker in 0..2 {
+                cluster.start(worker, Vec::new());
+            }
             run_round(&mut cluster, |_, _| false);
             assert!(cluster.is_accepted(0));
         } else {
@@ -123,7 +131,9 @@ fn with_resting_worker() -> LongCluster {
         run_round(&mut cluster, |worker, _| worker == 0);
     }
     fail_all(&mut cluster, |worker, _| worker == 0);
-    (0..20).for_each(|_| run_round(&mut cluster, |_, _| false));
+    for _ in 0..20 {
+        run_round(&mut cluster, |_, _| false);
+    }
     cluster
 }
 
@@ -167,7 +177,9 @@ fn workers_that_pass_by_cost_a_task_nothing() {
             leave(&mut cluster, worker);
         }
         assert_eq!(cluster.waiting(), "no worker is connected");
-        (1000..1002).for_each(|worker| cluster.start(worker, Vec::new()));
+        for worker in 1000..1002 {
+            cluster.start(worker, Vec::new());
+        }
         run_round(&mut cluster, |_, _| false);
         assert!(cluster.is_accepted(0));
     }

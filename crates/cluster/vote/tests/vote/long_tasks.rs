@@ -109,7 +109,9 @@ impl LongCluster {
             records: Vec::new(),
             tasks: HeavyTasks::default(),
         };
-        (0..workers).for_each(|worker| cluster.start(worker, Vec::new()));
+        for worker in 0..workers {
+            cluster.start(worker, Vec::new());
+        }
         cluster
     }
 

@@ -32,7 +32,9 @@ fn workers_go_on_with_their_tasks_under_each_new_leader() {
     for _ in 0..3 {
         let replicas: BTreeSet<_> = cluster.held.values().map(|held| held.replica).collect();
         cluster.elect();
-        (0..12).rev().for_each(|worker| cluster.reconnect(worker));
+        for worker in (0..12).rev() {
+            cluster.reconnect(worker);
+        }
         assert_eq!((tasks(&cluster), cluster.cancelled.len()), (before.clone(), 0));
         assert!(cluster.held.values().all(|held| !replicas.contains(&held.replica)), "they have new numbers");
     }
@@ -44,13 +46,17 @@ fn a_worker_gets_its_task_again_after_a_night_off_with_or_without_a_new_leader()
         let mut cluster = searching(9);
         let before = tasks(&cluster);
         let tickets: Vec<Ticket> = (0..9).map(|worker| ticket(&cluster, worker)).collect();
-        (0..9).for_each(|worker| cluster.leave(worker));
+        for worker in 0..9 {
+            cluster.leave(worker);
+        }
         cluster.now_ms += 8 * 3_600_000;
         if has_new_leader {
             cluster.elect();
         }
         cluster.pass_s(20, |_, _| 0);
-        (0..9).rev().for_each(|worker| cluster.start(worker, vec![tickets[usize::from(worker)]]));
+        for worker in (0..9).rev() {
+            cluster.start(worker, vec![tickets[usize::from(worker)]]);
+        }
         assert_eq!(tasks(&cluster), before);
     }
 }
@@ -135,12 +141,16 @@ fn tickets_for_one_seat_add_no_seat() {
     cluster.leave(first[0]);
     let company = cluster.busy().into_iter().find(|worker| !first.contains(worker)).expect("it has company");
     cluster.elect();
-    (0..4).for_each(|worker| cluster.reconnect(worker));
+    for worker in 0..4 {
+        cluster.reconnect(worker);
+    }
     let second_lease = cluster.held[&company];
     cluster.vote(first[0], lie(0, 0));
     cluster.cast(company, second_lease, lie(0, 0));
     assert!(cluster.verdicts.is_empty(), "two colluders in one seat decide nothing");
-    first[1..].iter().for_each(|worker| cluster.vote(*worker, truth(0)));
+    for worker in &first[1..] {
+        cluster.vote(*worker, truth(0));
+    }
     assert!(cluster.is_accepted(0));
 }
 
@@ -149,7 +159,9 @@ fn the_ticket_of_a_decided_task_is_cancelled() {
     let mut cluster = LongCluster::new(3);
     cluster.submit(Policy::default(), HeavyTasks::unknown(1));
     cluster.leave(0);
-    (1..3).for_each(|worker| cluster.answer(worker));
+    for worker in 1..3 {
+        cluster.answer(worker);
+    }
     cluster.elect();
     cluster.reconnect(0);
     assert_eq!(cluster.cancelled, [0]);
