@@ -43,7 +43,7 @@ fn main() -> ExitCode {
             }
             let reports: Vec<FleetReport> = (1..=seeds as u64).map(|seed| run_fleet(&plan(seed))).collect();
             for (seed, report) in (1..).zip(&reports) {
-                for violation in &report.violation {
+                if let Some(violation) = &report.violation {
                     eprintln!("seed {seed}: {violation}");
                 }
             }

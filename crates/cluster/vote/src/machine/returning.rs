@@ -259,10 +259,11 @@ impl Machine {
     /// Notes that a worker has given up its seat in a task, for which it may still have a ticket.
     pub(super) fn note_forfeit(&mut self, worker: NodeId, task: TaskKey) {
         let is_ticketed = self.jobs.tally(task).is_some_and(|tally| tally.terms().weight == Weight::Heavy);
-        if is_ticketed && self.earns_tickets(&worker) {
-            if let Some(forfeits) = self.roster.forfeits_mut(&worker) {
-                forfeits.push(task);
-            }
+        if is_ticketed
+            && self.earns_tickets(&worker)
+            && let Some(forfeits) = self.roster.forfeits_mut(&worker)
+        {
+            forfeits.push(task);
         }
     }
 

@@ -59,7 +59,8 @@ fn the_workers_of_expired_leases_keep_them_beside_their_company() {
     assert_eq!(cluster.leases.len(), 3);
     expire_leases(&mut cluster);
     assert_eq!(cluster.leases.len(), 7, "the fourth worker is asked, and the first three again");
-    for (worker, replica, formula) in cluster.leases[..2].to_vec() {
+    for place in 0..2 {
+        let (worker, replica, formula) = cluster.leases[place];
         let ballot = cluster.ballot(worker, replica, formula, truth(0));
         cluster.cast(ballot).expect("the lease is out");
     }
