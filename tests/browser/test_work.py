@@ -181,7 +181,7 @@ class Work(ViewTest):
         self.submit(SHORT_PI.replace('name = "pi"', 'name = "audited"') + '[policy]\nmode = "audited"\n')
         self.visit("/")
         browser.wait("document.querySelector('#lanes .mark.audit')")
-        self.assertEqual(browser.run("return new Set([...document.querySelectorAll('#timeline-legend .swatch')].map((each) => each.className)).size"), 2)
+        self.assertEqual(browser.run("return new Set([...document.querySelectorAll('#timeline-legend .swatch:not(.cancelled)')].map((each) => each.className)).size"), 2)
         browser.run("document.querySelector('#lanes').focus()")
         browser.press(6 * LEFT)
         browser.wait(says("#tip", "Task 0 of pi"))

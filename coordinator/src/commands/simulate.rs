@@ -14,8 +14,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::json;
 use simulator::{
     Campaign, Options, Scenario, World, WorldReport,
-    fleet::Tactic,
-    options::{FaultLevel, tolerated_with_coordinator, tolerated_without_coordinator},
+    options::{FaultLevel, Tactic, tolerated_with_coordinator, tolerated_without_coordinator},
     transcript::SimTranscript,
 };
 

@@ -432,7 +432,10 @@ impl Core {
             }
             Output::Compare { worker, replica, place } => self.lease_comparison(worker, replica, place),
             Output::Cancel { worker, replica } => {
-                self.timeline.interrupt(worker, replica, ReplicaState::Cancelled, self.clock.now_ms());
+                // The vote also cancels the claims of a worker that is gone.
+                let is_connected = self.connections.worker(worker).is_some();
+                let state = if is_connected { ReplicaState::Cancelled } else { ReplicaState::Lost };
+                self.timeline.interrupt(worker, replica, state, self.clock.now_ms());
                 self.driver.order(worker, Order::Cancel(replica));
             }
             Output::Screening { worker, replica, order } => {

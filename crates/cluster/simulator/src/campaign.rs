@@ -10,7 +10,7 @@ use vote::{Config, Machine};
 use crate::{
     decider::SimDecider,
     fleet::{FleetPlan, run_fleet_with},
-    invariants::Violation,
+    invariants::{VIOLATIONS_KEPT_MAX, Violation},
     options::Options,
     rng::per_million,
     scenario::Scenario,
@@ -20,8 +20,6 @@ use crate::{
 };
 
 pub const TASKS_PER_WORLD: u32 = 64;
-/// The maximum number of violations that are stored. Further ones are only counted.
-pub(crate) const VIOLATIONS_KEPT_MAX: usize = 10;
 
 #[derive(Debug)]
 pub struct Campaign {

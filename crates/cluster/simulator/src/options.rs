@@ -3,11 +3,34 @@
 
 use wire::limits::{GROUP_MEMBERS_MAX, REPLICAS_MAX};
 
-use crate::fleet::Tactic;
-
 pub const NODES_MAX: u32 = 1000;
 /// The maximum number of nodes in a world whose size is chosen at random.
 pub const NODES_DRAWN_MAX: u32 = 12;
+
+/// How colluders try to win more tasks than chance gives them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tactic {
+    /// They answer at once, so that the honest replicas look late.
+    AtOnce,
+    /// They stall to draw company, and answer when a quorum of them has the task.
+    Stall,
+    /// They stall, and also leave and return all the time to collect tasks.
+    Return,
+}
+
+impl Tactic {
+    pub const ALL: [Self; 3] = [Self::AtOnce, Self::Stall, Self::Return];
+
+    /// The name on the command line.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::AtOnce => "at-once",
+            Self::Stall => "stall",
+            Self::Return => "return",
+        }
+    }
+}
 
 /// Which faults are injected in addition to the faulty workers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,7 +4,7 @@ use driver::Decider;
 use vote::{Config, Machine};
 
 use super::{FleetCounts, FleetPlan, run_fleet_with};
-use crate::{campaign::VIOLATIONS_KEPT_MAX, invariants::Violation};
+use crate::invariants::{VIOLATIONS_KEPT_MAX, Violation};
 
 #[derive(Debug, Clone, Default)]
 pub struct FleetCampaign {
@@ -56,20 +56,5 @@ impl FleetCampaign {
                 self.failures.push(FleetFailure { seed, violation });
             }
         }
-    }
-}
-
-impl FleetCounts {
-    fn add(&mut self, other: &Self) {
-        self.accepted += other.accepted;
-        self.unaccepted += other.unaccepted;
-        self.wrong += other.wrong;
-        self.disputes += other.disputes;
-        self.ballots += other.ballots;
-        self.leases += other.leases;
-        self.continued += other.continued;
-        self.failures += other.failures;
-        self.departures += other.departures;
-        self.elections += other.elections;
     }
 }

@@ -2,31 +2,6 @@
 
 use super::{Conduct, worker::FleetWorker};
 
-/// How colluders try to win more tasks than chance gives them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tactic {
-    /// They answer at once, so that the honest replicas look late.
-    AtOnce,
-    /// They stall to draw company, and answer when a quorum of them has the task.
-    Stall,
-    /// They stall, and also leave and return all the time to collect tasks.
-    Return,
-}
-
-impl Tactic {
-    pub const ALL: [Self; 3] = [Self::AtOnce, Self::Stall, Self::Return];
-
-    /// The name on the command line.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::AtOnce => "at-once",
-            Self::Stall => "stall",
-            Self::Return => "return",
-        }
-    }
-}
-
 /// A stalling colluder answers when honest workers are this far, or it would lose its seat to one of them.
 const LAST_MOMENT_PERMILLE: u16 = 900;
 

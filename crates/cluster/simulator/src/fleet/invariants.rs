@@ -4,7 +4,7 @@ use record::{ledger::Decided, verdict::Verdict};
 use vote::Machine;
 use wire::ballot::ReplicaId;
 
-use super::{FleetPlan, leader::JOB};
+use super::{FleetPlan, plan::JOB};
 use crate::{
     invariants::{Violation, is_wrong},
     values::worker_name,

@@ -14,12 +14,11 @@ use wire::{
     domain::{Axis, Engine},
     formula::Formula,
     identity::NodeId,
-    ids::JobId,
     message::EngineIntroduction,
     ticket::Ticket,
 };
 
-use super::{FleetCounts, FleetPlan, invariants};
+use super::{FleetCounts, FleetPlan, invariants, plan::JOB};
 use crate::{
     disk::SimDisk,
     invariants::{Violation, is_wrong, replayable},
@@ -27,7 +26,6 @@ use crate::{
     values,
 };
 
-pub(super) const JOB: JobId = JobId([0; 16]);
 pub(super) const OPERATOR: &str = "fleet";
 pub(super) const DEVICE: &str = "processor";
 

@@ -15,10 +15,11 @@ mod colluders;
 mod invariants;
 mod leader;
 mod plan;
+mod report;
 mod worker;
 mod world;
 
 pub use campaign::{FleetCampaign, FleetFailure};
-pub use colluders::Tactic;
 pub use plan::{Churn, Conduct, FleetPlan, PlannedMachine, TaskLengths};
-pub use world::{FleetCounts, FleetReport, run_fleet, run_fleet_with};
+pub use report::{FleetCounts, FleetReport};
+pub use world::{run_fleet, run_fleet_with};

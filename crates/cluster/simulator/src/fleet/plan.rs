@@ -1,13 +1,16 @@
 //! Plans a fleet: its machines, how they come and go, and the job that they compute.
 
 use job::policy::{MAX_REPLICAS_DEFAULT, Policy};
-use wire::domain::Axis;
+use wire::{domain::Axis, ids::JobId};
 
-use super::Tactic;
 use crate::{
+    options::Tactic,
     rng::{RngStream, SimRng, per_million},
     values::spread,
 };
+
+/// The one job of a fleet.
+pub(super) const JOB: JobId = JobId([0; 16]);
 
 const SECOND_MS: u64 = 1000;
 const MINUTE_MS: u64 = 60 * SECOND_MS;

@@ -16,12 +16,13 @@ use wire::{
 };
 
 use super::{
-    Conduct, FleetPlan, Tactic, colluders, invariants,
+    Conduct, FleetCounts, FleetPlan, FleetReport, colluders, invariants,
     leader::{self, DEVICE, FleetLeader, FleetLease, OPERATOR},
     worker::{FleetWorker, HeldReplica, ReplicaStage},
 };
 use crate::{
     invariants::Violation,
+    options::Tactic,
     rng::{RngStream, SimRng},
     values,
 };
@@ -34,38 +35,6 @@ const TICKS_PER_HEARTBEAT: u64 = 4;
 const STEPS_PER_MEAN: u32 = 64;
 /// The progress at which a pretender stops.
 const PRETENDED_PERMILLE: u16 = 990;
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct FleetCounts {
-    pub accepted: u64,
-    /// Tasks that ended undecided or failed.
-    pub unaccepted: u64,
-    /// Accepted tasks whose value is wrong.
-    pub wrong: u64,
-    pub disputes: u64,
-    /// The ballots in all verdicts.
-    pub ballots: u64,
-    pub leases: u64,
-    /// Leases on which a worker went on with earlier work.
-    pub continued: u64,
-    pub failures: u64,
-    pub departures: u64,
-    pub elections: u64,
-}
-
-/// How a fleet ended.
-#[derive(Debug, Clone)]
-pub struct FleetReport {
-    pub counts: FleetCounts,
-    /// The time of the last verdict, or the horizon.
-    pub ended_ms: u64,
-    /// All work that was done, divided by that of computing each task once.
-    pub computations: f64,
-    /// The time in which the machines that were on could have computed each task as often as the quorum asks.
-    pub ideal_ms: f64,
-    /// The violation that stopped the fleet, if any.
-    pub violation: Option<Violation>,
-}
 
 /// An event. Machines are named by their place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

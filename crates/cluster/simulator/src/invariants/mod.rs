@@ -80,6 +80,9 @@ impl SimTaskKey {
     }
 }
 
+/// The maximum number of violations that a campaign stores. Further ones are only counted.
+pub(crate) const VIOLATIONS_KEPT_MAX: usize = 10;
+
 /// A violated invariant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{invariant}: {detail}")]

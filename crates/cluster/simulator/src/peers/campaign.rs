@@ -8,7 +8,7 @@ use super::{
     scenario::PeerScenario,
     world::{PeerWorldReport, run_peer_world},
 };
-use crate::{campaign::VIOLATIONS_KEPT_MAX, invariants::Violation};
+use crate::invariants::{VIOLATIONS_KEPT_MAX, Violation};
 
 #[derive(Debug, Clone, Default)]
 pub struct PeerCampaign {

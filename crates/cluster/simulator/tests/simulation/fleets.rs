@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use driver::Decider;
 use simulator::{
     Campaign, Options,
-    fleet::{FleetCampaign, FleetPlan, Tactic, run_fleet},
-    options::FaultLevel,
+    fleet::{FleetCampaign, FleetPlan, run_fleet},
+    options::{FaultLevel, Tactic},
 };
 use test_scale::cases;
 use vote::{Input, Machine, Output, Rejected};

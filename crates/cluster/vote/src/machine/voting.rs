@@ -61,10 +61,10 @@ impl Machine {
         let is_long = tally.terms().is_long;
         let issued = tally.replica_mut(replica.number).filter(|it| it.is_leased() || it.is_interrupted())?;
         // The worker's own time may cover only the part after a checkpoint, so it cannot show that a task is short.
-        let claimed_ms = Some(compute_us / 1000).filter(|claimed_ms| *claimed_ms > LONG_TASK_MS);
-        issued.took_ms =
-            issued.progress.took_ms(self.now_ms).or(claimed_ms).filter(|_| issued.audit.is_none());
-        if let Some(took_ms) = issued.took_ms {
+        let claimed_ms = (compute_us / 1000).max(LONG_TASK_MS + 1);
+        let took_ms = issued.progress.took_ms(self.now_ms).unwrap_or(claimed_ms);
+        if issued.audit.is_none() {
+            issued.took_ms = Some(took_ms);
             job.durations.note_finished(took_ms, weight == Weight::Heavy);
             if took_ms <= LONG_TASK_MS && !is_long {
                 // Further replicas of a short task cost little, and their ballots find faulty workers.

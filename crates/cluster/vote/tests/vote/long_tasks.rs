@@ -1,6 +1,9 @@
 //! Provides a cluster for heavy tasks, in which a test decides when each worker reports, answers, fails, leaves and returns.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::LazyLock,
+};
 
 use job::{policy::Policy, task::Weight};
 use record::{
@@ -9,11 +12,11 @@ use record::{
 };
 use vote::{Config, Continuity, Input, Machine, Output, TaskTerms, Tasks, liveness::LivenessConfig};
 use wire::{
-    ballot::{AuthenticBallot, Ballot, ReplicaId, SignedBallot},
+    ballot::{Ballot, ReplicaId},
     digest::Digest,
     domain::{Engine, FailureDomain},
     formula::Formula,
-    identity::{NodeId, Signature},
+    identity::{NodeId, SecretKey},
     message::EngineIntroduction,
     ticket::Ticket,
     topology::CoreTopology,
@@ -81,14 +84,24 @@ pub(crate) struct LongCluster {
     tasks: HeavyTasks,
 }
 
+/// Tests number their workers below this.
+const WORKERS_MAX: u16 = 1024;
+
+static IDS: LazyLock<Vec<NodeId>> =
+    LazyLock::new(|| (0..WORKERS_MAX).map(|worker| key(worker).node_id()).collect());
+
+fn key(worker: u16) -> SecretKey {
+    let mut seed = [0; 32];
+    seed[..2].copy_from_slice(&worker.to_be_bytes());
+    SecretKey::from_seed(&seed)
+}
+
 pub(crate) fn id(worker: u16) -> NodeId {
-    let mut bytes = [0; 32];
-    bytes[..2].copy_from_slice(&worker.to_be_bytes());
-    NodeId(bytes)
+    IDS[usize::from(worker)]
 }
 
 fn number(id: NodeId) -> u16 {
-    u16::from_be_bytes([id.0[0], id.0[1]])
+    (0..).zip(&*IDS).find(|(_, known)| **known == id).expect("a worker of the test").0
 }
 
 fn new_machine(seed: u8) -> Machine {
@@ -253,8 +266,7 @@ impl LongCluster {
             build: "".into(),
         };
         let ballot = Ballot { replica, worker: id(worker), digest, domain, audit: None, trace: None };
-        let signed = SignedBallot { ballot, bundle: None, signature: Signature([0; 64]) };
-        let ballot = AuthenticBallot::assume_authentic(signed);
+        let ballot = ballot.sign(&key(worker)).authenticate().expect("signed by its worker");
         self.handle(Input::BallotCast { ballot, outcome_held: true, compute_us: 10, unit: None });
     }
 
