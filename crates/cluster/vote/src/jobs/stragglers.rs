@@ -108,6 +108,12 @@ fn fastest_ms(tally: &Tally, slowest: &IssuedReplica) -> Option<u64> {
     others.filter_map(time_ms).min()
 }
 
+/// Returns whether the task has a ballot that the leader has not seen being computed. It then does not know for how long the
+/// other replicas have been late, and a worker that pretends progress could outlast one leader after another.
+fn has_earlier_ballot(tally: &Tally, now_ms: u64) -> bool {
+    tally.issued().iter().any(|issued| issued.took_ms.is_some() && issued.progress.took_ms(now_ms).is_none())
+}
+
 /// Returns the number of the replica whose seat should get company, if there is one.
 fn late_replica(tally: &Tally, times: JobTimes, factor: u64, now_ms: u64) -> Option<u32> {
     let awaited = computations(tally).filter(|(_, issued)| issued.is_awaited());
@@ -158,9 +164,14 @@ impl Jobs {
         }
         let times = job.times(now_ms);
         let mut changed = job.mark_late(roster, times, now_ms);
-        let deadline_ms = if job.has_unopened() { now_ms } else { u64::MAX };
+        let is_busy = job.has_unopened();
+        let deadline_ms = if is_busy { now_ms } else { u64::MAX };
         for (index, tally) in job.tallies.iter_mut().filter(|(_, tally)| tally.is_open()) {
-            if tally.stop_awaiting(deadline_ms) {
+            let needs_reserve = !is_busy && tally.is_lean() && has_earlier_ballot(tally, now_ms);
+            if needs_reserve {
+                tally.fill_all_seats();
+            }
+            if tally.stop_awaiting(deadline_ms) || needs_reserve {
                 changed.push(index);
             }
         }

@@ -166,3 +166,19 @@ fn the_ticket_of_a_decided_task_is_cancelled() {
     cluster.reconnect(0);
     assert_eq!(cluster.cancelled, [0]);
 }
+
+#[test]
+fn a_worker_that_pretends_progress_does_not_outlast_one_leader_after_another() {
+    let mut cluster = LongCluster::new(3);
+    cluster.submit(Policy::default(), HeavyTasks::long(1));
+    let [sound, pretender] = cluster.busy()[..] else { panic!("a quorum begins") };
+    cluster.elect();
+    for worker in 0..3 {
+        cluster.reconnect(worker);
+    }
+    cluster.answer(sound);
+    assert_eq!(cluster.busy(), [pretender]);
+    cluster.pass_s(2, |_, _| 990);
+    cluster.answer(3 - sound - pretender);
+    assert!(cluster.is_accepted(0));
+}
