@@ -186,8 +186,10 @@ impl Tasks for PlannedTasks {
         self.plan.task(index)?.addressee()
     }
 
-    fn wants_all_replicas(&self) -> bool {
-        self.names_replicas
+    fn wants_all_replicas(&self, index: u64) -> bool {
+        // The first task of a search often ends it at once. A further replica would wait behind tasks that are not needed.
+        let begins_search = || self.plan.search_tasks(index).is_some_and(|search| search.start == index);
+        self.names_replicas || begins_search()
     }
 
     fn submitter(&self) -> Submitter {

@@ -89,8 +89,8 @@ pub trait Tasks: Send {
     fn addressee(&self, _index: u64) -> Option<NodeId> {
         None
     }
-    /// Returns whether even a long task begins with all the replicas of the policy.
-    fn wants_all_replicas(&self) -> bool {
+    /// Returns whether this task begins with all the replicas of the policy, even if it is long.
+    fn wants_all_replicas(&self, _index: u64) -> bool {
         false
     }
     /// The submitter that is charged for the workers' time.

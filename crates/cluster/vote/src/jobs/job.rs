@@ -299,7 +299,7 @@ impl Job {
         let mut tally = Box::new(Tally::new(terms, rules, now_ms));
         tally.has_fallback = tasks.has_fallback(index);
         let is_sampled = self.policy.electorate == Electorate::Sample && !self.seats_all_workers;
-        if is_long && is_sampled && !tasks.wants_all_replicas() {
+        if is_long && is_sampled && !tasks.wants_all_replicas(index) {
             tally.make_lean();
         }
         self.tallies.insert(index, tally);

@@ -57,7 +57,7 @@ impl Tasks for HeavyTasks {
             ..TaskTerms::impossible()
         }
     }
-    fn wants_all_replicas(&self) -> bool {
+    fn wants_all_replicas(&self, _index: u64) -> bool {
         self.names_replicas
     }
 }

@@ -42,7 +42,7 @@ impl Tasks for LongArithmeticTasks {
     fn terms(&self, index: u64) -> TaskTerms {
         TaskTerms { weight: Weight::Heavy, ..LightTasks(2).terms(index) }
     }
-    fn wants_all_replicas(&self) -> bool {
+    fn wants_all_replicas(&self, _index: u64) -> bool {
         true
     }
 }
