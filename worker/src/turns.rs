@@ -15,6 +15,7 @@ use std::{
 };
 
 use arithmetic::control::{Cancelled, Control};
+use job::digits::fastest_first;
 use tokio::{sync::watch, time::timeout};
 use wire::{formula::Formula, ids::TaskId};
 
@@ -57,11 +58,9 @@ pub(crate) struct Turn {
     is_computed: bool,
 }
 
-/// Returns the rank of a formula among those of its task, by speed and from 0. A task lists them in that order, except that
-/// the Gauss-Legendre iteration stands before a faster series, because it shares less code with the first formula.
-pub(crate) fn rank_of(formula: Formula, formulas: &[Formula]) -> usize {
-    let others = formulas.iter().filter(|other| **other != Formula::GaussLegendre);
-    others.take_while(|other| **other != formula).count()
+/// Returns the rank of a formula among those of its task, by speed and from 0.
+pub(crate) fn rank_of(formula: Formula, formulas: &'static [Formula]) -> usize {
+    fastest_first(formulas).iter().take_while(|other| **other != formula).count()
 }
 
 impl Turns {
@@ -130,6 +129,8 @@ impl Drop for Turn {
 
 #[cfg(test)]
 mod tests {
+    use job::digits::Constant;
+
     use super::*;
 
     /// Returns replicas of one task with these ranks and a quorum of two.
@@ -145,7 +146,8 @@ mod tests {
     #[test]
     fn the_slowest_formula_waits_until_both_faster_ones_are_computed() {
         let formulas = [Formula::Chudnovsky, Formula::GaussLegendre, Formula::Ramanujan];
-        let [fastest, slowest, second] = line(formulas.map(|formula| rank_of(formula, &formulas)));
+        let ranks = formulas.map(|formula| rank_of(formula, Constant::Pi.formulas()));
+        let [fastest, slowest, second] = line(ranks);
         assert_eq!([&fastest, &second, &slowest].map(may_start), [true, true, false]);
         fastest.finish();
         assert!(!may_start(&slowest));

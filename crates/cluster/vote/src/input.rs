@@ -116,7 +116,8 @@ pub struct Submitter {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TaskTerms {
     pub id: TaskId,
-    /// The applicable formulas, fastest first. Empty only for a decided task that can never be leased again.
+    /// The applicable formulas, in the order in which replicas get them. Empty only for a decided task that can never be
+    /// leased again.
     pub formulas: &'static [Formula],
     /// The engines that can compute the task. Never empty.
     pub engines: &'static [Engine],

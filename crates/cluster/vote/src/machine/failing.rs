@@ -50,13 +50,16 @@ impl Machine {
         {
             return Ok(());
         }
-        if lacks_memory && !tally.has_fallback {
+        let may_fit_otherwise = lacks_memory && tally.give_up_faster_formula(replica.number);
+        if may_fit_otherwise || lacks_memory && !tally.has_fallback {
             // A lack of memory does not count against the task, which waits for a larger worker.
             self.end_lease(&replica, &worker);
             if let Some(tally) = self.jobs.tally_mut(task_of(&replica)) {
                 tally.decline(replica.number, reason);
             }
-            self.roster.note_too_large(&worker, replica.task);
+            if !may_fit_otherwise {
+                self.roster.note_too_large(&worker, replica.task);
+            }
             self.note_forfeit(worker, task_of(&replica));
             self.evaluate(task_of(&replica), now_ms);
         } else {

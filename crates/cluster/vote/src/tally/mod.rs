@@ -16,6 +16,7 @@ mod trials;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use job::digits::fastest_first;
 use record::{rule::AcceptanceRule, verdict::Verdict};
 use wire::{
     ballot::{AuthenticBallot, SignedBallot},
@@ -133,6 +134,8 @@ pub struct Tally {
     shares_seats: bool,
     /// Whether the tally fills only the seats that its leading answer needs.
     is_lean: bool,
+    /// The task's formulas, in the order in which replicas get them.
+    formulas: &'static [Formula],
     issued: Vec<IssuedReplica>,
     ballots: BTreeMap<NodeId, CastBallot>,
     equivocations: BTreeMap<NodeId, [SignedBallot; 2]>,
@@ -162,6 +165,7 @@ impl Tally {
     pub fn new(terms: TaskTerms, rules: TallyRules, now_ms: u64) -> Self {
         let rule = rules.acceptance.audit;
         Self {
+            formulas: terms.formulas,
             terms,
             trials: rule.map(|rule| Box::new(AuditState::new(rule))),
             seats: rules.seats,
@@ -186,9 +190,24 @@ impl Tally {
         }
     }
 
-    /// Makes a new tally begin with the replicas of a quorum. Audits have rules of their own.
+    /// Makes a new tally begin with the replicas of a quorum, and the fastest formulas. Audits have rules of their own.
     pub(crate) fn make_lean(&mut self) {
-        self.is_lean = self.trials.is_none();
+        if self.trials.is_none() {
+            self.is_lean = true;
+            self.formulas = fastest_first(self.terms.formulas);
+        }
+    }
+
+    /// Goes back to the task's own order of formulas if this replica got its formula only for speed, and returns whether it
+    /// did. A slower formula may need less memory.
+    pub(crate) fn give_up_faster_formula(&mut self, number: u32) -> bool {
+        let Some(issued) = self.replica(number) else { return false };
+        let place_in = |order: &[Formula]| order.iter().position(|formula| *formula == issued.formula);
+        let was_moved_up = place_in(self.formulas) < place_in(self.terms.formulas);
+        if was_moved_up {
+            self.formulas = self.terms.formulas;
+        }
+        was_moved_up
     }
 
     pub fn terms(&self) -> &TaskTerms {
@@ -296,7 +315,7 @@ impl Tally {
     pub(crate) fn formulas(&self) -> impl Iterator<Item = Formula> {
         let is_single_prover = self.is_single_prover();
         let is_allowed = move |formula: &Formula| !is_single_prover || self.terms.audits.covers(*formula);
-        self.terms.formulas.iter().copied().filter(is_allowed)
+        self.formulas.iter().copied().filter(is_allowed)
     }
 
     /// The progress in thousandths. This is the highest of any replica, because a worker that reconnects

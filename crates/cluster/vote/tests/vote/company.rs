@@ -1,11 +1,11 @@
 //! Tests with how many replicas a task begins, and when a seat gets company.
 
 use job::policy::Policy;
-use wire::domain::Axis;
+use wire::{domain::Axis, formula::Formula};
 
 use crate::{
     cluster::{lie, truth},
-    long_tasks::{FORMULAS, HeavyTasks, LongCluster},
+    long_tasks::{HeavyTasks, LongCluster},
 };
 
 fn with_job(workers: u16, policy: Policy, tasks: HeavyTasks) -> LongCluster {
@@ -34,13 +34,32 @@ fn the_quorum_gets_the_fastest_formulas_and_a_dispute_adds_one_replica() {
     let policy = Policy { distinct: vec![Axis::Formula], ..Policy::default() };
     let mut cluster = with_job(5, policy, HeavyTasks::long(1));
     let [first, second] = cluster.busy()[..] else { panic!("a quorum begins") };
-    let formulas = [first, second].map(|worker| cluster.held[&worker].formula);
-    assert!(FORMULAS[..2].iter().all(|fast| formulas.contains(fast)), "{formulas:?}");
+    assert_eq!(cluster.formulas(), ["chudnovsky", "ramanujan"]);
     cluster.answer(first);
     cluster.vote(second, lie(0, 1));
     let [third] = cluster.busy()[..] else { panic!("one more replica follows") };
     cluster.answer(third);
     // The third replica may have repeated the right answer's formula, if it was to differ from the wrong one's.
+    for worker in cluster.busy() {
+        cluster.answer(worker);
+    }
+    assert!(cluster.is_accepted(0));
+}
+
+#[test]
+fn a_job_that_names_two_replicas_gets_the_formulas_that_share_the_least() {
+    let policy = Policy { distinct: vec![Axis::Formula], replicas: 2, ..Policy::default() };
+    let cluster = with_job(5, policy, HeavyTasks { names_replicas: true, ..HeavyTasks::long(1) });
+    assert_eq!(cluster.formulas(), ["chudnovsky", "gauss-legendre"]);
+}
+
+#[test]
+fn a_worker_that_lacks_the_memory_for_the_faster_formula_gets_the_smaller_one() {
+    let policy = Policy { distinct: vec![Axis::Formula], ..Policy::default() };
+    let mut cluster = with_job(2, policy, HeavyTasks::long(1));
+    let small = cluster.busy().into_iter().find(|worker| cluster.held[worker].formula == Formula::Ramanujan);
+    cluster.decline_for_memory(small.expect("one worker has the faster formula"));
+    assert_eq!(cluster.formulas(), ["chudnovsky", "gauss-legendre"]);
     for worker in cluster.busy() {
         cluster.answer(worker);
     }

@@ -5,7 +5,7 @@ use std::{
     sync::LazyLock,
 };
 
-use job::{policy::Policy, task::Weight};
+use job::{digits::Constant, policy::Policy, task::Weight};
 use record::{
     ledger::{Enrolment, Entry, Record},
     verdict::Verdict,
@@ -23,8 +23,6 @@ use wire::{
 };
 
 use crate::cluster::{JOB, takeover, task, truth};
-
-pub(crate) const FORMULAS: [Formula; 3] = [Formula::Chudnovsky, Formula::Ramanujan, Formula::GaussLegendre];
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct HeavyTasks {
@@ -51,7 +49,7 @@ impl Tasks for HeavyTasks {
     fn terms(&self, index: u64) -> TaskTerms {
         TaskTerms {
             id: task(index).id(),
-            formulas: &FORMULAS,
+            formulas: Constant::Pi.formulas(),
             weight: Weight::Heavy,
             is_long: self.is_long,
             ..TaskTerms::impossible()
@@ -274,6 +272,19 @@ impl LongCluster {
         let replica = self.held.remove(&worker).expect("the worker has a lease").replica;
         let reason = reason.to_owned();
         self.handle(Input::ReplicaFailed { worker: id(worker), replica, reason, lacks_memory: false });
+    }
+
+    pub(crate) fn decline_for_memory(&mut self, worker: u16) {
+        let replica = self.held.remove(&worker).expect("the worker has a lease").replica;
+        let reason = "too little memory".to_owned();
+        self.handle(Input::ReplicaFailed { worker: id(worker), replica, reason, lacks_memory: true });
+    }
+
+    /// The formulas of the leases, by name.
+    pub(crate) fn formulas(&self) -> Vec<&'static str> {
+        let mut names: Vec<_> = self.held.values().map(|held| held.formula.name()).collect();
+        names.sort_unstable();
+        names
     }
 
     /// Lets seconds pass. `permille` gives a worker's progress after so many of them.
