@@ -147,14 +147,22 @@ impl Schedule {
     }
 
     /// Publishes a new or changed vacancy. A screening has none, because no other worker can stand in.
+    ///
+    /// A lean tally always draws its worker, also among those that are still searching. If a worker drew among several
+    /// vacancies instead, a colluder that stalls in one of those tasks would be left with the tasks of its partners.
     pub(crate) fn post(&mut self, TaskKey { job: id, index }: TaskKey, jobs: &mut Jobs) {
         let Some(job) = jobs.get_mut(&id).filter(|job| !job.is_screening()) else { return };
-        let Some(weight) = job.tally(index).map(|tally| tally.terms().weight) else { return };
+        let Some(tally) = job.tally(index) else { return };
+        let weight = tally.terms().weight;
+        let is_lean = tally.is_lean();
         job.vacancies.insert(index, weight);
         let (queue, path) = queued(id, job);
         self.queues[queue].enqueue(&path, job.priority);
-        self.recheck_fillable(TaskKey { job: id, index });
-        self.offer(Offer::Task(TaskKey { job: id, index }), weight);
+        let task = TaskKey { job: id, index };
+        self.recheck_fillable(task);
+        if is_lean || self.pools.any_idle(weight) {
+            self.offers.push_back(Offer::Task(task));
+        }
     }
 
     /// Queues an offer if an idle worker has capacity for this weight.
