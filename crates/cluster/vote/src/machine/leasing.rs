@@ -158,7 +158,7 @@ impl Machine {
             }
         }
         for (replica, worker) in leases {
-            self.interrupt(worker, replica, Interruption::default());
+            self.interrupt(worker, replica, Interruption::by_leader(now_ms));
             self.outputs.push_back(Output::Cancel { worker, replica });
             self.evaluate(task_of(&replica), now_ms);
         }

@@ -1,4 +1,4 @@
-//! Lets a worker go on with what it was given, after its own absence or a change of the leader.
+//! Gives a worker its replicas back after its own absence or a change of the leader.
 //!
 //! A worker that leaves keeps a *claim* to each of its replicas. When it returns, it gets those back before any new task,
 //! so it cannot collect seats by leaving and returning. A new leader knows no claims, and takes over the leases for which
@@ -94,6 +94,7 @@ impl Machine {
         let loss = if is_proven { WorkerLoss::Proven } else { WorkerLoss::Unproven };
         for replica in self.roster.leases(&worker) {
             let interruption = Interruption {
+                since_ms: self.now_ms,
                 awaited_until_ms: self.patience(&replica),
                 loss: (departure == Departure::Abrupt).then_some(loss),
             };
@@ -126,7 +127,7 @@ impl Machine {
         }
     }
 
-    /// Reinstates the leases of replicas that a worker is still computing, and cancels those that are of no use.
+    /// Reinstates the leases of replicas that a worker is still computing, and cancels those that no task needs.
     pub(super) fn resume_leases(&mut self, worker: NodeId, running: &[ReplicaId]) {
         for replica in running {
             if self.may_resume(&worker, replica) {

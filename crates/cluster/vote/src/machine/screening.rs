@@ -220,7 +220,7 @@ impl Machine {
         let Some(tally) = self.jobs.tally_mut(task).filter(|tally| tally.is_open()) else { return };
         // A worker that has reconnected gets the same replica again, because it may have restarted.
         for number in tally.outstanding().map(|(number, _)| number).collect::<Vec<_>>() {
-            tally.interrupt(number, Interruption::default());
+            tally.interrupt(number, Interruption::by_leader(self.now_ms));
         }
         let placement = match place_report(tally, worker) {
             Ok(_) if !tally.may_ask(&id) => return self.fail_addressed(task, UNSTABLE.to_owned()),

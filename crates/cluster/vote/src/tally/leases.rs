@@ -68,7 +68,8 @@ impl Tally {
         own.clone().count() < REPLICAS_PER_WORKER_MAX && !own.any(IssuedReplica::is_leased)
     }
 
-    /// Leases a replica, and returns its number. A worker that had a matching replica gets the same number again.
+    /// Leases a replica, and returns its number. A worker that had a matching replica gets the same number again, and is
+    /// as late as it was.
     pub(crate) fn lease(
         &mut self,
         worker: NodeId,
@@ -94,8 +95,12 @@ impl Tally {
             earlier.unwrap_or_else(|| self.issue(IssuedReplica::new(worker, operator, placement, now_ms)));
         if let Some(issued) = self.replica_mut(number) {
             issued.seat = seat;
-            issued.is_late = false;
-            issued.progress = Progress::begin(now_ms, kept_seat.is_some());
+            if let ReplicaState::Interrupted(Interruption { since_ms, .. }) = issued.state {
+                issued.progress.continue_after(now_ms.saturating_sub(since_ms));
+            } else {
+                issued.is_late = false;
+                issued.progress = Progress::begin(now_ms, false);
+            }
         }
         self.resume(number, now_ms);
         number

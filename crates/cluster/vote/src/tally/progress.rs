@@ -28,6 +28,17 @@ impl Progress {
         Self { began_ms: now_ms, is_continued, first: None, last: Report { at_ms: now_ms, permille: 0 } }
     }
 
+    /// Goes on after a pause of this length, which counts towards no time. The furthest progress stays, so a worker cannot
+    /// hide a stall by leaving and returning.
+    pub(super) fn continue_after(&mut self, pause_ms: u64) {
+        self.is_continued = true;
+        self.began_ms += pause_ms;
+        self.last.at_ms += pause_ms;
+        if let Some(first) = &mut self.first {
+            first.at_ms += pause_ms;
+        }
+    }
+
     /// Returns whether the report is an advance.
     pub(super) fn report(&mut self, permille: u16, now_ms: u64) -> bool {
         let report = Report { at_ms: now_ms, permille: permille.min(1000) };

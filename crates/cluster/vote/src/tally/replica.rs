@@ -80,12 +80,20 @@ impl ActiveLease {
     }
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Interruption {
+    pub(crate) since_ms: u64,
     /// Until this time the seat waits for the worker, and gets no company.
     pub(crate) awaited_until_ms: Option<u64>,
     /// Set if the worker has vanished without a goodbye.
     pub(crate) loss: Option<WorkerLoss>,
+}
+
+impl Interruption {
+    /// An interruption that is not the worker's doing. The seat does not wait.
+    pub(crate) fn by_leader(now_ms: u64) -> Self {
+        Self { since_ms: now_ms, awaited_until_ms: None, loss: None }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
