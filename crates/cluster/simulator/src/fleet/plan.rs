@@ -30,6 +30,10 @@ pub enum Conduct {
     Colludes(Tactic),
 }
 
+/// What the faulty machines of a small fleet may do.
+const FAULTS: [Conduct; 4] =
+    [Conduct::Lies, Conduct::Pretends, Conduct::Colludes(Tactic::Stall), Conduct::Colludes(Tactic::Return)];
+
 /// A place in the fleet. A newcomer that takes it is like the machine before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlannedMachine {
@@ -154,8 +158,7 @@ impl FleetPlan {
             conduct: match number.checked_sub(sound) {
                 None => Conduct::Sound,
                 Some(other) if other >= faulty => Conduct::Broken,
-                Some(_) if rng.happens(500_000) => Conduct::Lies,
-                Some(_) => Conduct::Pretends,
+                Some(_) => rng.pick(&FAULTS).unwrap_or(Conduct::Lies),
             },
         };
         let machines = (0..sound + faulty + broken).map(&mut machine).collect();

@@ -66,6 +66,8 @@ struct Fleet<'f, D> {
     capacity_us: u64,
     /// The sum of the speeds of the slots that are on.
     speed_permille: u64,
+    /// The first cancellation that was wrong. The fleet runs on, to show whether that ruins the job.
+    wrong_cancellation: Option<Violation>,
 }
 
 /// Runs a fleet with the real machine.
@@ -92,9 +94,10 @@ pub fn run_fleet_with<D: Decider>(plan: &FleetPlan, make: &dyn Fn(Config, [u8; 3
         work_us: 0,
         capacity_us: 0,
         speed_permille: 0,
+        wrong_cancellation: None,
     };
     fleet.begin();
-    let violation = fleet.run().err();
+    let violation = fleet.run().err().or(fleet.wrong_cancellation.take());
     fleet.report(violation)
 }
 
@@ -182,7 +185,7 @@ impl<D: Decider> Fleet<'_, D> {
         loop {
             for (number, orders) in self.leader.finish_round(&mut self.counts, self.now_ms)?.0 {
                 let place = self.places[number as usize];
-                self.obey(place, orders, joined == Some(place))?;
+                self.obey(place, orders, joined == Some(place));
             }
             joined = None;
             let Some(input) = self.inbox.pop_front() else { return Ok(()) };
@@ -295,12 +298,7 @@ impl<D: Decider> Fleet<'_, D> {
         self.exchange(Some(place))
     }
 
-    fn obey(
-        &mut self,
-        place: usize,
-        orders: Orders<FleetLease>,
-        has_just_joined: bool,
-    ) -> Result<(), Violation> {
+    fn obey(&mut self, place: usize, orders: Orders<FleetLease>, has_just_joined: bool) {
         self.advance(place);
         let worker = &mut self.workers[place];
         let id = values::node_id(worker.number);
@@ -332,7 +330,9 @@ impl<D: Decider> Fleet<'_, D> {
             let dropped = worker.drop_replica(&replica, self.plan.is_resumable);
             let was_running = dropped.is_some_and(|held| held.stage == ReplicaStage::Running);
             if was_running && worker.machine.conduct == Conduct::Sound && !has_just_joined {
-                invariants::check_cancellation(worker.number, &replica, self.leader.driver.machine())?;
+                let check =
+                    invariants::check_cancellation(worker.number, &replica, self.leader.driver.machine());
+                self.wrong_cancellation = self.wrong_cancellation.take().or(check.err());
             }
         }
         for replica in orders.counted {
@@ -344,7 +344,6 @@ impl<D: Decider> Fleet<'_, D> {
         if has_leases {
             self.compute(place);
         }
-        Ok(())
     }
 
     /// Schedules the end of the worker's next replica. A worker that does not compute has none.

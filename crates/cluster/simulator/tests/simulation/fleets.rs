@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use driver::Decider;
 use simulator::{
     Campaign, Options,
-    fleet::{FleetCampaign, FleetPlan, run_fleet},
+    fleet::{Conduct, FleetCampaign, FleetPlan, run_fleet, run_fleet_with},
     options::{FaultLevel, Tactic},
 };
 use test_scale::cases;
@@ -100,19 +100,47 @@ impl Decider for CancelsStragglers {
 }
 
 #[test]
-fn a_rule_that_cancels_stragglers_is_found() {
-    let mut campaign = FleetCampaign::new(1);
+fn each_invariant_finds_a_rule_that_cancels_stragglers() {
     let make = |config, seed| CancelsStragglers {
         machine: Machine::new(config, seed),
         leased_ms: BTreeMap::new(),
         typical_ms: None,
         cancellations: VecDeque::new(),
     };
-    while campaign.failures.is_empty() && campaign.fleets < 200 {
-        campaign.run_next_with(&make);
+    for invariant in ["a sound job ends accepted", "only a verdict ends a replica that makes progress"] {
+        let mut violations =
+            (1..=200).filter_map(|seed| run_fleet_with(&FleetPlan::draw(seed), &make).violation);
+        assert!(violations.any(|violation| violation.invariant == invariant), "{invariant}");
     }
-    let found = campaign.failures.first().map(|failure| failure.violation.invariant);
-    assert_eq!(found, Some("only a verdict ends a replica that makes progress"));
+}
+
+/// Returns how many of 64 tasks the colluders win in a fleet of this many machines.
+fn wins_of(tactic: Tactic, colluders: usize, machines: usize, replicas: u32, seed: u64) -> u64 {
+    let mut plan = FleetPlan::colluding(seed, 0.0, replicas, tactic, 64);
+    plan.machines.truncate(machines);
+    for machine in &mut plan.machines[..colluders] {
+        machine.conduct = Conduct::Colludes(tactic);
+    }
+    let report = run_fleet(&plan);
+    assert_eq!(report.violation, None, "{tactic:?}, {colluders} of {machines}, seed {seed}");
+    report.counts.wrong
+}
+
+#[test]
+fn colluders_below_the_quorum_neither_win_nor_hold_a_task() {
+    for tactic in Tactic::ALL {
+        assert_eq!(wins_of(tactic, 2, 8, 5, 1), 0, "{tactic:?}");
+    }
+}
+
+/// In a small fleet, a bias of the draw is large.
+#[test]
+fn two_colluders_of_six_win_a_fifth_of_the_tasks_with_any_tactic() {
+    // Both are in 4 of the 20 sets of three machines. The mean is 640 of 3,200 tasks, and the standard deviation is 23.
+    for tactic in Tactic::ALL {
+        let wins: u64 = (0..50).map(|seed| wins_of(tactic, 2, 6, 3, seed)).sum();
+        assert!((560..=720).contains(&wins), "{tactic:?} wins {wins} tasks");
+    }
 }
 
 /// Returns by how many standard errors colluders with this tactic win more often than chance lets them.
