@@ -2,8 +2,8 @@
 //!
 //! A piece is checked against its digest when it arrives, when it is first needed after a restart or a quarantine,
 //! and whenever this process reads it. A fetch that loses its connection continues on the next one, and a restarted
-//! worker finds the pieces that it had. The pieces count towards the [`DiskRoom`], which may delete those that no task
-//! holds.
+//! worker finds the pieces that it had. Pieces count towards the [`DiskRoom`]. When that is full, a piece may be deleted
+//! unless a task is using it.
 
 mod sharing;
 

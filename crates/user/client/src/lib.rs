@@ -94,7 +94,7 @@ const CHUNK_BYTES_MAX: u64 = 256 * 1024;
 
 /// The maximum number of items that the client accepts in a list.
 const LIST_ITEMS_MAX: usize = 64 * 1024;
-/// The list of workers also has those that are gone.
+/// The maximum length of the list of workers, which includes workers that are gone.
 const WORKERS_LISTED_MAX: usize = 8 * wire::limits::WORKERS_MAX;
 
 /// Returns the state directory of a client that authenticates with a token.
