@@ -133,13 +133,13 @@ fn colluders_below_the_quorum_neither_win_nor_hold_a_task() {
     }
 }
 
-/// In a small fleet, a bias of the draw is large.
+/// With so few colluders, a bias of the draw is large.
 #[test]
-fn two_colluders_of_six_win_a_fifth_of_the_tasks_with_any_tactic() {
-    // Both are in 4 of the 20 sets of three machines. The mean is 640 of 3,200 tasks, and the standard deviation is 23.
+fn two_colluders_of_sixteen_win_one_task_in_forty_with_any_tactic() {
+    // Both are in 14 of the 560 sets of three machines. The mean is 320 of 12,800 tasks, and the standard deviation is 18.
     for tactic in Tactic::ALL {
-        let wins: u64 = (0..50).map(|seed| wins_of(tactic, 2, 6, 3, seed)).sum();
-        assert!((560..=720).contains(&wins), "{tactic:?} wins {wins} tasks");
+        let wins: u64 = (0..200).map(|seed| wins_of(tactic, 2, 16, 3, seed)).sum();
+        assert!((260..=380).contains(&wins), "{tactic:?} wins {wins} tasks");
     }
 }
 
