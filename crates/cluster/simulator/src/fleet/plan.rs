@@ -49,6 +49,8 @@ pub struct Churn {
     pub mean_off_ms: u64,
     /// The share of departures after which a newcomer takes the place.
     pub for_good_per_million: u32,
+    /// Whether faulty machines are replaced too. The fleet then has ever more faulty identities, and exceeds any fault bound.
+    pub replaces_faulty: bool,
     /// The share of departures in which the machine sleeps, so that its process goes on afterwards.
     pub sleep_per_million: u32,
 }
@@ -131,6 +133,7 @@ impl FleetPlan {
                 mean_on_ms: 4 * HOUR_MS,
                 mean_off_ms: 8 * HOUR_MS,
                 for_good_per_million: 50_000,
+                replaces_faulty: true,
                 sleep_per_million: 0,
             }),
             term_ms: Some(6 * HOUR_MS),
@@ -173,6 +176,7 @@ impl FleetPlan {
             mean_on_ms,
             mean_off_ms: mean_on_ms * rng.in_range(1..=3),
             for_good_per_million: rng.pick(&[0, 50_000]).unwrap_or(0),
+            replaces_faulty: false,
             sleep_per_million: 300_000,
         });
         Self {

@@ -260,7 +260,8 @@ impl<D: Decider> Fleet<'_, D> {
                 Input::WorkerLost { worker }
             });
         }
-        if self.rng.happens(churn.for_good_per_million) {
+        let may_be_replaced = churn.replaces_faulty || worker.machine.conduct == Conduct::Sound;
+        if self.rng.happens(churn.for_good_per_million) && may_be_replaced {
             *worker = FleetWorker::new(u32::try_from(self.places.len()).unwrap_or(u32::MAX), worker.machine);
             self.places.push(place);
         } else if !sleeps {
