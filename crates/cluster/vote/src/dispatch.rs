@@ -6,7 +6,7 @@
 //! can still provide that spread. If the policy names the operator or device axis, workers with the same
 //! operator or device never share a task. Engines and formulas are balanced over the seats.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use job::capability::Lack;
 use job::task::Weight;
@@ -81,18 +81,13 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
         .filter(|(engine, _)| is_able(engine))
         .filter(|(_, device)| !named(Axis::Device) || !tally.has_value_on(Axis::Device, device))
         .min_by_key(|(engine, _)| {
-            let used = || occurrences(&tally.values_on(Axis::Engine), &engine.to_string());
+            let uses =
+                named(Axis::Engine).then(|| AxisUse::of(tally, Axis::Engine).count(&engine.to_string()));
             // Ties go to the GPU, unless a heavy task would delay this one there.
-            (if named(Axis::Engine) { used() } else { 0 }, (*engine == Engine::Cpu) != avoids_gpu)
+            (uses, (*engine == Engine::Cpu) != avoids_gpu)
         })
         .ok_or(Unfit::NotDistinct(Axis::Device))?;
-    let mut formulas = tally.formulas();
-    let formula = if named(Axis::Formula) {
-        let used = tally.values_on(Axis::Formula);
-        formulas.min_by_key(|formula| occurrences(&used, formula.name()))
-    } else {
-        formulas.next()
-    };
+    let formula = if named(Axis::Formula) { least_used_formula(tally) } else { tally.formulas().next() };
     let placement = Placement {
         engine: engine.0,
         device: Arc::clone(&engine.1),
@@ -101,6 +96,35 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     };
     leaves_room_for_spread(tally, spread, &placement)?;
     Ok(placement)
+}
+
+/// The values that the replicas of a task have on one axis.
+struct AxisUse {
+    counted: Vec<String>,
+    unawaited: Vec<String>,
+}
+
+impl AxisUse {
+    fn of(tally: &Tally, axis: Axis) -> Self {
+        Self { counted: tally.values_on(axis), unawaited: tally.unawaited_values_on(axis) }
+    }
+
+    /// Returns how many of the replicas that the task counts on have this value, and how many late or absent ones. The
+    /// second number breaks ties, or workers that are never on together would all get the same value.
+    fn count(&self, value: &str) -> (usize, usize) {
+        let occurrences = |values: &[String]| values.iter().filter(|used| *used == value).count();
+        (occurrences(&self.counted), occurrences(&self.unawaited))
+    }
+}
+
+/// Among equally used formulas, chooses one that the quorum would get, because later ones may be much slower.
+fn least_used_formula(tally: &Tally) -> Option<Formula> {
+    let used = AxisUse::of(tally, Axis::Formula);
+    let least_used = (0..).zip(tally.formulas()).min_by_key(|(rank, formula)| {
+        let (counted, unawaited) = used.count(formula.name());
+        (counted, *rank >= tally.rules().acceptance.quorum, unawaited)
+    });
+    least_used.map(|(_, formula)| formula)
 }
 
 /// Returns whether `worker` has a free slot for a replica that is placed so.
@@ -181,35 +205,53 @@ pub(crate) fn can_take(tally: &Tally, worker: &Worker, placement: &Placement) ->
 }
 
 /// Returns the placement of a replica that an earlier leader has leased, if the task still has a use for it. The worker
-/// needs no free slot, because it has begun or finished the work.
+/// needs no free slot, because it has begun or finished the work. `workers` is the number of workers that the leader expects.
 pub(crate) fn place_as_before(
     tally: &Tally,
     id: &NodeId,
     worker: &Worker,
     ticket: &Ticket,
+    workers: u32,
 ) -> Option<Placement> {
     let Ticket { engine, formula, seat, .. } = *ticket;
     let (_, device) = worker.usable_engines().find(|(own, _)| *own == engine)?;
+    let placement = Placement { engine, device: Arc::clone(device), formula, audit: None };
     let fits = tally.terms().needs.iter().all(|need| need.lack(&worker.capabilities).is_none())
         && tally.formulas().any(|allowed| allowed == formula)
         && tally.may_ask(id)
-        && tally.may_adopt(seat);
-    fits.then(|| Placement { engine, device: Arc::clone(device), formula, audit: None })
+        && tally.may_adopt(seat)
+        && leaves_workers_for_spread(tally, &placement, workers);
+    fits.then_some(placement)
 }
 
-fn occurrences(values: &[String], value: &str) -> usize {
-    values.iter().filter(|used| *used == value).count()
+/// Returns the engine or the formula of a placement, and `None` for an axis on which replicas never share a value.
+fn balanced_value(placement: &Placement, axis: Axis) -> Option<String> {
+    match axis {
+        Axis::Engine => Some(placement.engine.to_string()),
+        Axis::Formula => Some(placement.formula.to_string()),
+        Axis::Operator | Axis::Device => None,
+    }
+}
+
+/// Returns whether enough seats and workers remain for the spread if this placement is taken over. Several leaders may have
+/// chosen the same formula, each for another worker, and a worker votes only once.
+fn leaves_workers_for_spread(tally: &Tally, placement: &Placement, workers: u32) -> bool {
+    let voters_max = workers.min(tally.rules().seats) as usize;
+    tally.rules().acceptance.spread.iter().all(|(axis, needed)| {
+        let Some(value) = balanced_value(placement, *axis) else { return true };
+        let AxisUse { counted, unawaited } = AxisUse::of(tally, *axis);
+        let voters = counted.len() + unawaited.len() + 1;
+        let values: BTreeSet<String> = counted.into_iter().chain(unawaited).collect();
+        let missing = (*needed as usize).saturating_sub(values.len());
+        missing == 0 || !values.contains(&value) || voters + missing <= voters_max
+    })
 }
 
 /// Rejects a placement that adds no new value on an axis, unless the other vacant seats can provide the
 /// missing values.
 fn leaves_room_for_spread(tally: &Tally, spread: &[(Axis, u32)], placement: &Placement) -> Result<(), Unfit> {
     for (axis, needed) in spread {
-        let value = match axis {
-            Axis::Engine => placement.engine.to_string(),
-            Axis::Formula => placement.formula.to_string(),
-            Axis::Operator | Axis::Device => continue,
-        };
+        let Some(value) = balanced_value(placement, *axis) else { continue };
         let mut used = tally.values_on(*axis);
         used.sort_unstable();
         used.dedup();

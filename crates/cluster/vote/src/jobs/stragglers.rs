@@ -108,16 +108,24 @@ fn fastest_ms(tally: &Tally, slowest: &IssuedReplica) -> Option<u64> {
     others.filter_map(time_ms).min()
 }
 
-/// Returns whether the task has a ballot that the leader has not seen being computed. It then does not know for how long the
-/// other replicas have been late, and a worker that pretends progress could outlast one leader after another.
-fn has_earlier_ballot(tally: &Tally, now_ms: u64) -> bool {
-    tally.issued().iter().any(|issued| issued.took_ms.is_some() && issued.progress.took_ms(now_ms).is_none())
+/// Returns whether workers that pretend progress could hold the task under one leader after another. They could if fewer
+/// than a quorum are still computing, and the task has a ballot whose computation this leader has not seen: it then does not
+/// know for how long the other replicas have been late.
+fn may_be_held_by_pretenders(tally: &Tally, now_ms: u64) -> bool {
+    let is_unseen =
+        |issued: &IssuedReplica| issued.took_ms.is_some() && issued.progress.took_ms(now_ms).is_none();
+    computations(tally).count() < tally.rules().acceptance.quorum as usize
+        && tally.issued().iter().any(is_unseen)
 }
 
 /// Returns the number of the replica whose seat should get company, if there is one.
-fn late_replica(tally: &Tally, times: JobTimes, factor: u64, now_ms: u64) -> Option<u32> {
+fn late_replica(tally: &Tally, times: JobTimes, is_busy: bool, now_ms: u64) -> Option<u32> {
     let awaited = computations(tally).filter(|(_, issued)| issued.is_awaited());
     let (number, slowest) = awaited.max_by_key(|(_, issued)| issued.progress.left_ms(now_ms))?;
+    if !is_busy && may_be_held_by_pretenders(tally, now_ms) {
+        return Some(number);
+    }
+    let factor = if is_busy { BUSY_FACTOR } else { 1 };
     let left_ms = slowest.progress.left_ms(now_ms);
     if left_ms <= LATE_MS_MIN {
         return None;
@@ -164,14 +172,9 @@ impl Jobs {
         }
         let times = job.times(now_ms);
         let mut changed = job.mark_late(roster, times, now_ms);
-        let is_busy = job.has_unopened();
-        let deadline_ms = if is_busy { now_ms } else { u64::MAX };
+        let deadline_ms = if job.has_unopened() { now_ms } else { u64::MAX };
         for (index, tally) in job.tallies.iter_mut().filter(|(_, tally)| tally.is_open()) {
-            let needs_reserve = !is_busy && tally.is_lean() && has_earlier_ballot(tally, now_ms);
-            if needs_reserve {
-                tally.fill_all_seats();
-            }
-            if tally.stop_awaiting(deadline_ms) || needs_reserve {
+            if tally.stop_awaiting(deadline_ms) {
                 changed.push(index);
             }
         }
@@ -185,13 +188,12 @@ impl Job {
     /// Marks at most one replica of each task as late, and returns those tasks.
     fn mark_late(&mut self, roster: &WorkerRoster, times: JobTimes, now_ms: u64) -> Vec<u64> {
         let is_busy = self.has_unopened();
-        let factor = if is_busy { BUSY_FACTOR } else { 1 };
         // A task that has all its replicas gets by without one of them, so it can wait for the end of the job.
         let candidates = self.open_tallies().filter(|(index, tally)| {
             (tally.is_lean() || !is_busy) && tally.has_room() && !self.vacancies.contains(*index)
         });
         let late = candidates
-            .filter_map(|(index, tally)| Some((index, tally, late_replica(tally, times, factor, now_ms)?)));
+            .filter_map(|(index, tally)| Some((index, tally, late_replica(tally, times, is_busy, now_ms)?)));
         let mut late: Vec<(u64, &Tally, u32)> = late.collect();
         if !is_busy && !late.is_empty() {
             let is_idle =

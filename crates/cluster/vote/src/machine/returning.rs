@@ -247,7 +247,9 @@ impl Machine {
             return;
         };
         let Some(worker) = self.roster.get(&id) else { return };
-        let placement = dispatch::place_as_before(tally, &id, worker, ticket);
+        let missing = self.roll_call.as_ref().map_or(0, |roll_call| roll_call.missing.len());
+        let expected = electors.saturating_add(u32::try_from(missing).unwrap_or(u32::MAX));
+        let placement = dispatch::place_as_before(tally, &id, worker, ticket, expected);
         if let Some(placement) = placement.filter(|_| !self.jobs.inquiries.holds_task(task)) {
             let operator = Arc::clone(&worker.operator);
             let now_ms = self.now_ms;

@@ -171,6 +171,12 @@ impl Tally {
         cast.chain(self.awaited().map(|issued| issued.value_on(axis))).collect()
     }
 
+    /// The values on an axis among the late and absent replicas, which may still vote.
+    pub(crate) fn unawaited_values_on(&self, axis: Axis) -> Vec<String> {
+        let unawaited = self.issued.iter().filter(|issued| issued.holds_seat() && !issued.is_awaited());
+        unawaited.map(|issued| issued.value_on(axis)).collect()
+    }
+
     /// Returns whether any ballot, lease or awaited replica has this value on this axis.
     pub(crate) fn has_value_on(&self, axis: Axis, value: &str) -> bool {
         self.ballots.values().any(|cast| axis.is_shared(&axis.value_in(&cast.ballot.ballot().domain), value))

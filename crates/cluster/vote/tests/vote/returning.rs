@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use job::policy::Policy;
 use vote::Input;
-use wire::ticket::Ticket;
+use wire::{domain::Axis, ticket::Ticket};
 
 use crate::{
     cluster::{JOB, lie, truth},
@@ -181,4 +181,47 @@ fn a_worker_that_pretends_progress_does_not_outlast_one_leader_after_another() {
     cluster.pass_s(2, |_, _| 990);
     cluster.answer(3 - sound - pretender);
     assert!(cluster.is_accepted(0));
+}
+
+fn comparing_formulas() -> Policy {
+    Policy { distinct: vec![Axis::Formula], ..Policy::default() }
+}
+
+#[test]
+fn a_pretender_with_the_missing_formula_does_not_outlast_one_leader_after_another() {
+    let mut cluster = LongCluster::new(3);
+    cluster.submit(comparing_formulas(), HeavyTasks::long(1));
+    let [sound, pretender] = cluster.busy()[..] else { panic!("a quorum begins") };
+    let company = 3 - sound - pretender;
+    cluster.leave(sound);
+    assert_eq!(cluster.held[&company].formula, cluster.held[&sound].formula);
+    cluster.elect();
+    for worker in [pretender, sound, company] {
+        cluster.reconnect(worker);
+    }
+    cluster.answer(sound);
+    cluster.answer(company);
+    cluster.start(3, Vec::new());
+    cluster.pass_s(2, |_, _| 990);
+    cluster.answer(3);
+    assert!(cluster.is_accepted(0));
+}
+
+#[test]
+fn two_workers_that_are_never_on_together_get_different_formulas() {
+    for has_new_leader in [false, true] {
+        let mut cluster = LongCluster::new(1);
+        cluster.submit(comparing_formulas(), HeavyTasks::long(1));
+        let first = ticket(&cluster, 0);
+        cluster.leave(0);
+        if has_new_leader {
+            cluster.elect();
+        }
+        cluster.start(1, Vec::new());
+        cluster.pass_s(20, |_, second| second);
+        cluster.answer(1);
+        cluster.start(0, vec![first]);
+        cluster.answer(0);
+        assert!(cluster.is_accepted(0), "with a new leader: {has_new_leader}");
+    }
 }
