@@ -171,3 +171,22 @@ fn one_operator_cannot_take_all_places_and_its_jobs_are_found_and_stopped() {
     assert_eq!(stopped.matches("is abandoned").count(), 2);
     assert_eq!(submit().status, 201);
 }
+
+#[test]
+fn a_long_task_begins_with_a_quorum_unless_its_job_file_names_the_replicas() {
+    for (policy, replicas) in [("tolerate = 1", 2), ("replicas = 3", 3)] {
+        let mut cluster = Cluster::start();
+        let _workers = ["ada", "bea", "cai", "dan"].map(|name| {
+            cluster.worker(&WorkerSpec { name, operator: name, misbehave: Some("silent"), ..WorkerSpec::default() })
+        });
+        let digits = "[digits]\nconstant = \"pi\"\ndecimals = 10_000_000";
+        let _ = cluster.job_file("pi", &format!("name = \"pi\"\nkind = \"digits\"\n{digits}\n[policy]\n{policy}\n"));
+        succeeds(&cluster.run_client(&["submit", "--detach", "pi.toml"]));
+        let count_leases = || {
+            let listed = succeeds(&cluster.run_client(&["workers", "--json"]));
+            let workers: Vec<Value> = serde_json::from_str(&listed).expect("JSON");
+            workers.iter().filter_map(|worker| worker["leases"].as_u64()).sum::<u64>()
+        };
+        assert_eq!(until(count_leases, |leases| *leases > 0), replicas, "{policy}");
+    }
+}
