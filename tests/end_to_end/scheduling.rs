@@ -177,10 +177,16 @@ fn a_long_task_begins_with_a_quorum_unless_its_job_file_names_the_replicas() {
     for (policy, replicas) in [("tolerate = 1", 2), ("replicas = 3", 3)] {
         let mut cluster = Cluster::start();
         let _workers = ["ada", "bea", "cai", "dan"].map(|name| {
-            cluster.worker(&WorkerSpec { name, operator: name, misbehave: Some("silent"), ..WorkerSpec::default() })
+            cluster.worker(&WorkerSpec {
+                name,
+                operator: name,
+                misbehave: Some("silent"),
+                ..WorkerSpec::default()
+            })
         });
         let digits = "[digits]\nconstant = \"pi\"\ndecimals = 10_000_000";
-        let _ = cluster.job_file("pi", &format!("name = \"pi\"\nkind = \"digits\"\n{digits}\n[policy]\n{policy}\n"));
+        let _ = cluster
+            .job_file("pi", &format!("name = \"pi\"\nkind = \"digits\"\n{digits}\n[policy]\n{policy}\n"));
         succeeds(&cluster.run_client(&["submit", "--detach", "pi.toml"]));
         let count_leases = || {
             let listed = succeeds(&cluster.run_client(&["workers", "--json"]));

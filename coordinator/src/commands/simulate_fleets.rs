@@ -2,11 +2,14 @@
 
 use std::process::ExitCode;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use simulator::fleet::FleetCampaign;
 use wire::thousands::with_commas;
 
-use super::simulate::progress_bar;
+use super::{
+    simulate::progress_bar,
+    simulation_report::{failures_json, failures_text},
+};
 use crate::{
     arguments::Simulate,
     exit::{DONE, FALSE},
@@ -52,22 +55,12 @@ fn print_table(campaign: &FleetCampaign) {
     for (_, label, count) in rows(campaign) {
         println!("{label:<40}{:>10}", with_commas(count));
     }
-    for failure in &campaign.failures {
-        println!("\nviolated in the fleet of seed {}: {}", failure.seed, failure.violation);
-        println!("  see it again: coordinator {}", failure.reproduced_by());
-    }
+    print!("{}", failures_text(&campaign.failures, "fleet"));
 }
 
 fn to_json(campaign: &FleetCampaign) -> Value {
     let mut object: Map<String, Value> =
         rows(campaign).into_iter().map(|(key, _, count)| (key.to_owned(), count.into())).collect();
-    let failures = campaign.failures.iter().map(|failure| {
-        json!({
-            "seed": failure.seed,
-            "violation": failure.violation.to_string(),
-            "command": format!("coordinator {}", failure.reproduced_by()),
-        })
-    });
-    object.insert("failures".to_owned(), failures.collect());
+    object.insert("failures".to_owned(), failures_json(&campaign.failures));
     object.into()
 }

@@ -7,7 +7,10 @@ use serde_json::{Map, Value, json};
 use simulator::peers::{PeerCampaign, PeerEvent};
 use wire::thousands::with_commas;
 
-use super::simulate::progress_bar;
+use super::{
+    simulate::progress_bar,
+    simulation_report::{failures_json, failures_text},
+};
 use crate::{
     arguments::Simulate,
     exit::{CommandError, DONE, FALSE},
@@ -54,10 +57,7 @@ fn print_table(campaign: &PeerCampaign) {
     }
     line("most seconds from last fault to rest", campaign.rested_after_ms_max.div_ceil(1000));
     line("worlds that violated an invariant", campaign.violated);
-    for failure in &campaign.failures {
-        println!("\nviolated in the world of seed {}: {}", failure.seed, failure.violation);
-        println!("  see it again: coordinator {}", failure.reproduced_by());
-    }
+    print!("{}", failures_text(&campaign.failures, "world"));
 }
 
 fn to_json(campaign: &PeerCampaign) -> Value {
@@ -65,18 +65,11 @@ fn to_json(campaign: &PeerCampaign) -> Value {
     for (event, key, _) in PeerEvent::ALL {
         counts.insert(key.to_owned(), campaign.chronicle.count(event).into());
     }
-    let failures = campaign.failures.iter().map(|failure| {
-        json!({
-            "seed": failure.seed,
-            "violation": failure.violation.to_string(),
-            "command": format!("coordinator {}", failure.reproduced_by()),
-        })
-    });
     json!({
         "worlds": campaign.worlds,
         "counts": counts,
         "rested_after_ms_max": campaign.rested_after_ms_max,
         "worlds_violated": campaign.violated,
-        "failures": failures.collect::<Vec<_>>(),
+        "failures": failures_json(&campaign.failures),
     })
 }

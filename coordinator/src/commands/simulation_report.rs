@@ -8,6 +8,7 @@ use record::verdict::Verdict;
 use serde_json::{Value, json};
 use simulator::{
     Campaign, Scenario,
+    campaign::SeedFailure,
     transcript::{Election, Round, RoundBallot, SimTranscript},
     values::worker_name,
 };
@@ -254,27 +255,34 @@ pub(super) fn campaign(campaign: &Campaign, elapsed: Duration) -> String {
             deviation.unwrap_or_default()
         );
     }
-    for failure in &totals.failures {
-        let _ = write!(
-            text,
-            "\nviolated in the world of seed {}: {}\n  see it again: coordinator {}\n",
-            failure.seed, failure.violation, failure.reproduced_by
-        );
+    text + &failures_text(&totals.failures, "world")
+}
+
+/// Says what each seed violated, and how to see it again. `unit` is what a seed stands for.
+pub(super) fn failures_text(failures: &[SeedFailure], unit: &str) -> String {
+    let mut text = String::new();
+    for SeedFailure { seed, violation, reproduced_by } in failures {
+        let _ = writeln!(text, "\nviolated in the {unit} of seed {seed}: {violation}");
+        let _ = writeln!(text, "  see it again: coordinator {reproduced_by}");
     }
     text
+}
+
+pub(super) fn failures_json(failures: &[SeedFailure]) -> Value {
+    let to_json = |failure: &SeedFailure| {
+        json!({
+            "seed": failure.seed,
+            "violation": failure.violation.to_string(),
+            "command": format!("coordinator {}", failure.reproduced_by),
+        })
+    };
+    failures.iter().map(to_json).collect()
 }
 
 /// Formats the totals of a campaign as JSON.
 pub(super) fn campaign_json(campaign: &Campaign, elapsed: Duration) -> Value {
     let totals = campaign.totals();
     let counts = &totals.counts;
-    let failures = totals.failures.iter().map(|failure| {
-        json!({
-            "seed": failure.seed,
-            "violation": failure.violation.to_string(),
-            "command": format!("coordinator {}", failure.reproduced_by),
-        })
-    });
     let expectation = campaign.expectation().map(|expected| {
         json!({
             "replicas": expected.replicas,
@@ -323,7 +331,7 @@ pub(super) fn campaign_json(campaign: &Campaign, elapsed: Duration) -> Value {
         "records_lost": counts.records_lost,
         "records_replayed": counts.replayed,
         "worlds_violated": totals.violated,
-        "failures": failures.collect::<Vec<_>>(),
+        "failures": failures_json(&totals.failures),
         "wrong_verdicts": expectation,
     })
 }

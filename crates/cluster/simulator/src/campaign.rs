@@ -43,16 +43,15 @@ pub struct Totals {
     /// Worlds that violated an invariant.
     pub violated: u64,
     /// The first few of the worlds that violated an invariant.
-    pub failures: Vec<WorldFailure>,
+    pub failures: Vec<SeedFailure>,
     /// How often a wrong value was accepted.
     pub wrong_rate: ClusteredRate,
 }
 
-/// A world that violated an invariant.
+/// A world or a fleet that violated an invariant.
 #[derive(Debug, Clone)]
-pub struct WorldFailure {
+pub struct SeedFailure {
     pub seed: u64,
-    pub tasks: u32,
     pub violation: Violation,
     /// The arguments to `coordinator` that reproduce the failure.
     pub reproduced_by: String,
@@ -144,7 +143,7 @@ impl Campaign {
             totals.violated += 1;
             if totals.failures.len() < VIOLATIONS_KEPT_MAX {
                 let reproduced_by = reproduction(&self.options, report.seed, tasks);
-                totals.failures.push(WorldFailure { seed: report.seed, tasks, violation, reproduced_by });
+                totals.failures.push(SeedFailure { seed: report.seed, violation, reproduced_by });
             }
         }
     }

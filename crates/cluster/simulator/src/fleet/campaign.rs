@@ -4,7 +4,7 @@ use driver::Decider;
 use vote::{Config, Machine};
 
 use super::{FleetCounts, FleetPlan, run_fleet_with};
-use crate::invariants::{VIOLATIONS_KEPT_MAX, Violation};
+use crate::{campaign::SeedFailure, invariants::VIOLATIONS_KEPT_MAX};
 
 #[derive(Debug, Clone, Default)]
 pub struct FleetCampaign {
@@ -15,21 +15,7 @@ pub struct FleetCampaign {
     /// The number of fleets that violated an invariant.
     pub violated: u64,
     /// The first few of them.
-    pub failures: Vec<FleetFailure>,
-}
-
-#[derive(Debug, Clone)]
-pub struct FleetFailure {
-    pub seed: u64,
-    pub violation: Violation,
-}
-
-impl FleetFailure {
-    /// Returns the arguments to `coordinator` that reproduce the failure.
-    #[must_use]
-    pub fn reproduced_by(&self) -> String {
-        format!("simulate --fleets 1 --seed {}", self.seed)
-    }
+    pub failures: Vec<SeedFailure>,
 }
 
 impl FleetCampaign {
@@ -53,7 +39,8 @@ impl FleetCampaign {
         if let Some(violation) = report.violation {
             self.violated += 1;
             if self.failures.len() < VIOLATIONS_KEPT_MAX {
-                self.failures.push(FleetFailure { seed, violation });
+                let reproduced_by = format!("simulate --fleets 1 --seed {seed}");
+                self.failures.push(SeedFailure { seed, violation, reproduced_by });
             }
         }
     }

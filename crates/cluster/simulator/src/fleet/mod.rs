@@ -19,7 +19,7 @@ mod report;
 mod worker;
 mod world;
 
-pub use campaign::{FleetCampaign, FleetFailure};
+pub use campaign::FleetCampaign;
 pub use plan::{Churn, Conduct, FleetPlan, PlannedMachine, TaskLengths};
 pub use report::{FleetCounts, FleetReport};
 pub use world::{run_fleet, run_fleet_with};

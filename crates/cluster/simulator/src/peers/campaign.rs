@@ -8,7 +8,7 @@ use super::{
     scenario::PeerScenario,
     world::{PeerWorldReport, run_peer_world},
 };
-use crate::invariants::{VIOLATIONS_KEPT_MAX, Violation};
+use crate::{campaign::SeedFailure, invariants::VIOLATIONS_KEPT_MAX};
 
 #[derive(Debug, Clone, Default)]
 pub struct PeerCampaign {
@@ -21,21 +21,7 @@ pub struct PeerCampaign {
     /// The number of worlds that violated an invariant.
     pub violated: u64,
     /// The first few of them.
-    pub failures: Vec<PeerWorldFailure>,
-}
-
-#[derive(Debug, Clone)]
-pub struct PeerWorldFailure {
-    pub seed: u64,
-    pub violation: Violation,
-}
-
-impl PeerWorldFailure {
-    /// Returns the arguments to `coordinator` that reproduce the failure.
-    #[must_use]
-    pub fn reproduced_by(&self) -> String {
-        format!("simulate --peer-worlds 1 --seed {} --show", self.seed)
-    }
+    pub failures: Vec<SeedFailure>,
 }
 
 impl PeerCampaign {
@@ -69,7 +55,8 @@ impl PeerCampaign {
         if let Some(violation) = report.violation.clone() {
             self.violated += 1;
             if self.failures.len() < VIOLATIONS_KEPT_MAX {
-                self.failures.push(PeerWorldFailure { seed, violation });
+                let reproduced_by = format!("simulate --peer-worlds 1 --seed {seed} --show");
+                self.failures.push(SeedFailure { seed, violation, reproduced_by });
             }
         }
         report

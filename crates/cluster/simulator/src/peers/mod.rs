@@ -28,7 +28,7 @@ mod scenario;
 mod steward;
 mod world;
 
-pub use campaign::{PeerCampaign, PeerWorldFailure};
+pub use campaign::PeerCampaign;
 pub use events::{PeerChronicle, PeerEvent};
 pub use keeper::SimKeeper;
 pub use scenario::{FaultTarget, MachineKind, MachinePlan, PeerFault, PeerFaultKind, PeerScenario};
