@@ -166,9 +166,8 @@ const ROWS: [ConstantRow; 12] = [
     }),
 ];
 
-/// Returns a task's formulas in the order of their speed. A task lists them in that order, except for pi: the
-/// Gauss-Legendre iteration stands before Ramanujan's faster series, because it needs less memory and shares less code with
-/// the first formula.
+/// Returns a task's formulas with the two fastest first. A task lists them so, except for pi: the Gauss-Legendre iteration
+/// stands before Ramanujan's faster series, because it needs less memory and shares less code with the first formula.
 #[must_use]
 pub fn fastest_first(listed: &'static [Formula]) -> &'static [Formula] {
     use Formula::{ArcTangents, Chudnovsky, GaussLegendre, Ramanujan};
