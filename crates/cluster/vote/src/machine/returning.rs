@@ -37,6 +37,14 @@ pub(super) struct RollCall {
     ends_ms_max: u64,
 }
 
+impl RollCall {
+    /// The number of other workers that are not back yet.
+    fn missing_besides(&self, worker: &NodeId) -> u32 {
+        let others = self.missing.len() - usize::from(self.missing.contains(worker));
+        u32::try_from(others).unwrap_or(u32::MAX)
+    }
+}
+
 /// How a worker's leases come to an end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Departure {
@@ -247,8 +255,8 @@ impl Machine {
             return;
         };
         let Some(worker) = self.roster.get(&id) else { return };
-        let missing = self.roll_call.as_ref().map_or(0, |roll_call| roll_call.missing.len());
-        let expected = electors.saturating_add(u32::try_from(missing).unwrap_or(u32::MAX));
+        let missing = self.roll_call.as_ref().map_or(0, |roll_call| roll_call.missing_besides(&id));
+        let expected = electors.saturating_add(missing);
         let placement = dispatch::place_as_before(tally, &id, worker, ticket, expected);
         if let Some(placement) = placement.filter(|_| !self.jobs.inquiries.holds_task(task)) {
             let operator = Arc::clone(&worker.operator);

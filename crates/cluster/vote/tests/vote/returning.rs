@@ -225,3 +225,17 @@ fn two_workers_that_are_never_on_together_get_different_formulas() {
         assert!(cluster.is_accepted(0), "with a new leader: {has_new_leader}");
     }
 }
+
+#[test]
+fn a_leader_takes_over_only_one_of_two_workers_tickets_for_the_same_formula() {
+    let mut cluster = LongCluster::new(1);
+    cluster.submit(comparing_formulas(), HeavyTasks::long(1));
+    cluster.elect();
+    cluster.start(1, Vec::new());
+    cluster.pass_s(20, |_, second| second);
+    assert_eq!(cluster.formulas(), ["chudnovsky"; 2], "two leaders have chosen the first formula");
+    cluster.elect();
+    cluster.reconnect(0);
+    cluster.reconnect(1);
+    assert_eq!(cluster.formulas(), ["chudnovsky", "ramanujan"]);
+}
