@@ -108,21 +108,25 @@ fn fastest_ms(tally: &Tally, slowest: &IssuedReplica) -> Option<u64> {
     others.filter_map(time_ms).min()
 }
 
-/// Returns whether workers that pretend progress could hold the task under one leader after another. They could if fewer
-/// than a quorum are still computing, and the task has a ballot whose computation this leader has not seen: it then does not
-/// know for how long the other replicas have been late.
-fn may_be_held_by_pretenders(tally: &Tally, now_ms: u64) -> bool {
-    let is_unseen =
-        |issued: &IssuedReplica| issued.took_ms.is_some() && issued.progress.took_ms(now_ms).is_none();
+/// Returns whether the task has a ballot that the leader has not seen being computed. It then does not know for how long the
+/// other replicas have been late, and a worker that pretends progress could outlast one leader after another.
+fn has_earlier_ballot(tally: &Tally, now_ms: u64) -> bool {
+    tally.issued().iter().any(|issued| issued.took_ms.is_some() && issued.progress.took_ms(now_ms).is_none())
+}
+
+/// Returns whether a quorum agrees, and only workers that may all be pretenders compute what its spread lacks. Before that,
+/// no seat is shared on suspicion, because a colluder could take it from an honest worker by answering at once.
+fn may_lack_spread_for_ever(tally: &Tally, now_ms: u64) -> bool {
     computations(tally).count() < tally.rules().acceptance.quorum as usize
-        && tally.issued().iter().any(is_unseen)
+        && has_earlier_ballot(tally, now_ms)
+        && tally.spread_shortfall().is_some()
 }
 
 /// Returns the number of the replica whose seat should get company, if there is one.
 fn late_replica(tally: &Tally, times: JobTimes, is_busy: bool, now_ms: u64) -> Option<u32> {
     let awaited = computations(tally).filter(|(_, issued)| issued.is_awaited());
     let (number, slowest) = awaited.max_by_key(|(_, issued)| issued.progress.left_ms(now_ms))?;
-    if !is_busy && may_be_held_by_pretenders(tally, now_ms) {
+    if !is_busy && may_lack_spread_for_ever(tally, now_ms) {
         return Some(number);
     }
     let factor = if is_busy { BUSY_FACTOR } else { 1 };
@@ -172,9 +176,14 @@ impl Jobs {
         }
         let times = job.times(now_ms);
         let mut changed = job.mark_late(roster, times, now_ms);
-        let deadline_ms = if job.has_unopened() { now_ms } else { u64::MAX };
+        let is_busy = job.has_unopened();
+        let deadline_ms = if is_busy { now_ms } else { u64::MAX };
         for (index, tally) in job.tallies.iter_mut().filter(|(_, tally)| tally.is_open()) {
-            if tally.stop_awaiting(deadline_ms) {
+            let needs_reserve = !is_busy && tally.is_lean() && has_earlier_ballot(tally, now_ms);
+            if needs_reserve {
+                tally.fill_all_seats();
+            }
+            if tally.stop_awaiting(deadline_ms) || needs_reserve {
                 changed.push(index);
             }
         }
