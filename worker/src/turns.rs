@@ -15,9 +15,11 @@ use std::{
 };
 
 use arithmetic::control::{Cancelled, Control};
-use job::digits::fastest_first;
 use tokio::{sync::watch, time::timeout};
-use wire::{formula::Formula, ids::TaskId};
+use wire::{
+    formula::{Formula, fastest_first},
+    ids::TaskId,
+};
 
 /// How long a replica with a slow formula waits for the leases of the faster ones, which were sent with its own.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(50);

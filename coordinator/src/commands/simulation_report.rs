@@ -8,7 +8,7 @@ use record::verdict::Verdict;
 use serde_json::{Value, json};
 use simulator::{
     Campaign, Scenario,
-    campaign::SeedFailure,
+    invariants::SeedFailure,
     transcript::{Election, Round, RoundBallot, SimTranscript},
     values::worker_name,
 };

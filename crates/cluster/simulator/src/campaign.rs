@@ -10,7 +10,7 @@ use vote::{Config, Machine};
 use crate::{
     decider::SimDecider,
     fleet::{FleetPlan, run_fleet_with},
-    invariants::{VIOLATIONS_KEPT_MAX, Violation},
+    invariants::{SeedFailure, VIOLATIONS_KEPT_MAX},
     options::Options,
     rng::per_million,
     scenario::Scenario,
@@ -46,15 +46,6 @@ pub struct Totals {
     pub failures: Vec<SeedFailure>,
     /// How often a wrong value was accepted.
     pub wrong_rate: ClusteredRate,
-}
-
-/// A world or a fleet that violated an invariant.
-#[derive(Debug, Clone)]
-pub struct SeedFailure {
-    pub seed: u64,
-    pub violation: Violation,
-    /// The arguments to `coordinator` that reproduce the failure.
-    pub reproduced_by: String,
 }
 
 /// The rate of wrong verdicts that random assignment predicts when workers collude.

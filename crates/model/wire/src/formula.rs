@@ -102,6 +102,19 @@ const NAMES: [(Formula, &str); 29] = [
     (Formula::SecondForm, "second-form"),
 ];
 
+/// Returns a task's formulas with the two fastest first. A task lists them so, except for pi: the Gauss-Legendre iteration
+/// stands before Ramanujan's faster series, because it needs less memory and shares less code with the first formula.
+#[must_use]
+pub fn fastest_first(listed: &'static [Formula]) -> &'static [Formula] {
+    use Formula::{ArcTangents, Chudnovsky, GaussLegendre, Ramanujan};
+    match listed {
+        [Chudnovsky, GaussLegendre, Ramanujan, ArcTangents] => {
+            &[Chudnovsky, Ramanujan, GaussLegendre, ArcTangents]
+        }
+        _ => listed,
+    }
+}
+
 impl Formula {
     pub const ALL: [Self; NAMES.len()] = {
         let mut all = [Self::Direct; NAMES.len()];

@@ -4,7 +4,7 @@ use driver::Decider;
 use vote::{Config, Machine};
 
 use super::{FleetCounts, FleetPlan, run_fleet_with};
-use crate::{campaign::SeedFailure, invariants::VIOLATIONS_KEPT_MAX};
+use crate::invariants::{SeedFailure, VIOLATIONS_KEPT_MAX};
 
 #[derive(Debug, Clone, Default)]
 pub struct FleetCampaign {

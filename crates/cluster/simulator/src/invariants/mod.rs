@@ -93,6 +93,15 @@ pub struct Violation {
     pub detail: String,
 }
 
+/// A world or a fleet that violated an invariant.
+#[derive(Debug, Clone)]
+pub struct SeedFailure {
+    pub seed: u64,
+    pub violation: Violation,
+    /// The arguments to `coordinator` that reproduce the failure.
+    pub reproduced_by: String,
+}
+
 /// The state of a world's workers once the world is idle.
 pub trait WorkerStates {
     /// Returns whether the worker is running, connected and not on standby.

@@ -8,7 +8,7 @@ use super::{
     scenario::PeerScenario,
     world::{PeerWorldReport, run_peer_world},
 };
-use crate::{campaign::SeedFailure, invariants::VIOLATIONS_KEPT_MAX};
+use crate::invariants::{SeedFailure, VIOLATIONS_KEPT_MAX};
 
 #[derive(Debug, Clone, Default)]
 pub struct PeerCampaign {

@@ -16,12 +16,11 @@ mod trials;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use job::digits::fastest_first;
 use record::{rule::AcceptanceRule, verdict::Verdict};
 use wire::{
     ballot::{AuthenticBallot, SignedBallot},
     digest::Digest,
-    formula::Formula,
+    formula::{Formula, fastest_first},
     identity::NodeId,
     unit::Unit,
 };

@@ -166,19 +166,6 @@ const ROWS: [ConstantRow; 12] = [
     }),
 ];
 
-/// Returns a task's formulas with the two fastest first. A task lists them so, except for pi: the Gauss-Legendre iteration
-/// stands before Ramanujan's faster series, because it needs less memory and shares less code with the first formula.
-#[must_use]
-pub fn fastest_first(listed: &'static [Formula]) -> &'static [Formula] {
-    use Formula::{ArcTangents, Chudnovsky, GaussLegendre, Ramanujan};
-    match listed {
-        [Chudnovsky, GaussLegendre, Ramanujan, ArcTangents] => {
-            &[Chudnovsky, Ramanujan, GaussLegendre, ArcTangents]
-        }
-        _ => listed,
-    }
-}
-
 /// The formulas for whose identity we know no published proof.
 const UNPROVEN: [(Constant, Formula); 2] =
     [(Constant::Catalan, Formula::Zuniga), (Constant::Lemniscate, Formula::ZunigaRoot)];
@@ -207,7 +194,8 @@ impl Constant {
         row.expect("each constant has a row")
     }
 
-    /// The formulas for this constant, in the order in which replicas get them. See [`fastest_first`].
+    /// The formulas for this constant, in the order in which replicas get them. See
+    /// [`fastest_first`](wire::formula::fastest_first).
     #[must_use]
     pub fn formulas(self) -> &'static [Formula] {
         self.row().formulas

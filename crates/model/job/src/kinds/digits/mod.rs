@@ -16,7 +16,7 @@ pub(super) use super::decimals::{
     Decimals, EXECUTION, LONG_DECIMALS, OneTask, engines, needs, outcome_bytes_max, samples,
     witness_bytes_max,
 };
-pub use constant::{Constant, ConstantError, fastest_first};
+pub use constant::{Constant, ConstantError};
 pub use known_series::logarithm;
 pub use lowering::graph_of_named;
 
