@@ -92,22 +92,25 @@ fn a_slip_of_one_worker_is_a_dissent_once_others_have_compared() {
     assert_ledger_holds(&cluster);
 }
 
+/// Submits two searches. The `first` delays the slip in the second by some stages, so the first has a bound by then.
+fn submit_with_late_slip(cluster: &Cluster) -> Process {
+    let late_slip = format!("let m = first(j in 1..: j == 10^7): {}", STATEMENT.replace("10^6", "m // 10"));
+    let lines = ["find n in 1..: n == 2", &late_slip];
+    let text = format!("name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = {lines:?}\n");
+    cluster.submit(&cluster.job_file("sums", &text))
+}
+
+fn waits_for(progress: &Value, whom: &str) -> bool {
+    progress["waiting"].to_string().contains(whom)
+}
+
 #[test]
 fn an_objection_withholds_the_bounds_of_all_lines() {
     let mut cluster = Cluster::start();
     let _mallory = slipping(&mut cluster, "mallory");
     let _ada = cluster.honest_workers(&["ada"]);
-    // The `first` delays the slip by some stages, so the first line has a bound by then.
-    let late_slip = format!("let m = first(j in 1..: j == 10^7): {}", STATEMENT.replace("10^6", "m // 10"));
-    let lines = ["find n in 1..: n == 2", &late_slip];
-    let text = format!("name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = {lines:?}\n");
-    let newest = || {
-        let jobs: Vec<Value> =
-            serde_json::from_slice(&cluster.run_client(&["status", "--json"]).stdout).expect("JSON");
-        jobs.last().cloned().unwrap_or_default()
-    };
-    let submitted = cluster.submit(&cluster.job_file("sums", &text));
-    let waits_for = |progress: &Value, whom: &str| progress["waiting"].to_string().contains(whom);
+    let newest = || status(&cluster);
+    let submitted = submit_with_late_slip(&cluster);
     let progress = until(|| newest()["progress"].clone(), |progress| waits_for(progress, "another worker"));
     assert!(waits_for(&progress, "to compare"), "the worker has missed its slip: {progress}");
     assert!(progress["accepted"].as_u64() > Some(2) && progress["search"].is_null(), "{progress}");
@@ -120,4 +123,30 @@ fn an_objection_withholds_the_bounds_of_all_lines() {
     let (code, output) = submitted.wait();
     assert_eq!((code, &last_json(&output)["conclusion"]["bounds"]), (Some(3), &Value::Null), "{output}");
     assert!(!cluster.folder().join("out/bounds.txt").exists());
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_status_names_no_objection_beside_a_bound_while_the_disk_is_slow() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let library = crate::machine_screening::preloaded("held_write", folder.path());
+    let mark = folder.path().join("held");
+    let variables = [
+        ("LD_PRELOAD", library.as_os_str()),
+        ("HELD_TEXT", "no counterexample".as_ref()),
+        ("HELD_MARK", mark.as_os_str()),
+    ];
+    let mut cluster = Cluster::start_with_variables(folder, &variables);
+    let _mallory = slipping(&mut cluster, "mallory");
+    let _ada = cluster.honest_workers(&["ada"]);
+    let _submitted = submit_with_late_slip(&cluster);
+    let progress = || status(&cluster)["progress"].clone();
+
+    until(|| mark.exists(), |is_held| *is_held);
+    let held = progress();
+    assert!(held["search"].is_object() && !waits_for(&held, "to compare"), "{held}");
+
+    std::fs::remove_file(&mark).expect("the write is held");
+    let committed = until(progress, |progress| waits_for(progress, "to compare"));
+    assert!(committed["search"].is_null(), "{committed}");
 }

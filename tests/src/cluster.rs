@@ -2,6 +2,7 @@
 //! commands.
 
 use std::{
+    ffi::OsStr,
     path::{Path, PathBuf},
     process::{Command, Output},
 };
@@ -85,6 +86,15 @@ impl Cluster {
     #[must_use]
     pub fn start_in(folder: TempDir, flags: &[&str]) -> Self {
         let (coordinator, address) = serve(folder.path(), STATE, "127.0.0.1:0", flags);
+        Self { folder, address, coordinator, workers: 0 }
+    }
+
+    /// Like [`Cluster::start_in`], with environment variables for the coordinator's first start.
+    #[must_use]
+    pub fn start_with_variables(folder: TempDir, variables: &[(&str, &OsStr)]) -> Self {
+        let mut serve = serve_command(folder.path(), STATE, "127.0.0.1:0");
+        serve.envs(variables.iter().copied());
+        let (coordinator, address) = start_serving(serve);
         Self { folder, address, coordinator, workers: 0 }
     }
 
@@ -273,9 +283,18 @@ impl Cluster {
 
 /// Starts a coordinator, and returns its process and address.
 fn serve(folder: &Path, state: &str, listen: &str, flags: &[&str]) -> (Process, String) {
+    let mut serve = serve_command(folder, state, listen);
+    serve.args(flags);
+    start_serving(serve)
+}
+
+fn serve_command(folder: &Path, state: &str, listen: &str) -> Command {
     let mut serve = command("coordinator");
-    serve.args(["serve", "--listen", listen, "--log", "info", "--state-dir"]);
-    serve.arg(folder.join(state)).args(flags);
+    serve.args(["serve", "--listen", listen, "--log", "info", "--state-dir"]).arg(folder.join(state));
+    serve
+}
+
+fn start_serving(serve: Command) -> (Process, String) {
     let mut coordinator = Process::start_server(serve);
     let line = coordinator.wait_for("listening on 127.0.0.1:");
     let address = line

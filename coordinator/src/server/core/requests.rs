@@ -205,12 +205,15 @@ impl Core {
     }
 
     fn status(&self) -> Vec<JobStatus> {
-        let mut jobs = queries::jobs(self.state(), self.driver.machine().date_ms(), |id, _| {
+        let mut jobs = queries::jobs(self.state(), self.driver.machine().date_ms(), |id, facts| {
             let now = self.progress(id)?;
             let Some(record) = self.jobs.get(id) else { return Some(now) };
             // Report only committed counts, and omit a job whose submission is not committed.
             let committed = record.progress.committed().clone();
             let JobProgress { waiting, permille, paused, queued, .. } = now;
+            // An objection withdraws the bounds with its commit. Until then it is not named beside them.
+            let is_objection_uncommitted = facts.is_contested() && committed.search.is_some();
+            let waiting = waiting.filter(|_| !is_objection_uncommitted);
             (committed != JobProgress::starting()).then_some(JobProgress {
                 waiting,
                 permille,

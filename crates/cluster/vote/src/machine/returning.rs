@@ -135,7 +135,7 @@ impl Machine {
         }
     }
 
-    /// Reinstates the leases of replicas that a worker is still computing, and cancels those that no task needs.
+    /// Reinstates the leases of replicas that a worker is still computing, and cancels the superfluous ones.
     pub(super) fn resume_leases(&mut self, worker: NodeId, running: &[ReplicaId]) {
         for replica in running {
             if self.may_resume(&worker, replica) {

@@ -148,7 +148,7 @@ impl Schedule {
 
     /// Publishes a new or changed vacancy. A screening has none, because no other worker can stand in.
     ///
-    /// A lean tally always draws its worker, also among those that are still searching. If a worker drew among several
+    /// A lean tally always draws its worker, even if no worker is in an idle pool yet. If a worker drew among several
     /// vacancies instead, a colluder that stalls in one of those tasks would be left with the tasks of its partners.
     pub(crate) fn post(&mut self, TaskKey { job: id, index }: TaskKey, jobs: &mut Jobs) {
         let Some(job) = jobs.get_mut(&id).filter(|job| !job.is_screening()) else { return };
