@@ -8,6 +8,7 @@ import os
 import shutil
 import tempfile
 import textwrap
+import time
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -23,6 +24,7 @@ AXE = TARGET / "node-tools" / "node_modules" / "axe-core" / "axe.min.js"
 # Chromium can exit as it starts, before it has seen a page. That says nothing about the page.
 START_ATTEMPTS = 3
 CLICK_ATTEMPTS = 3
+DOWNLOAD_PAUSE_S = 0.05
 FLAGS = (
     "--headless",
     "--disable-gpu",
@@ -167,6 +169,18 @@ class Browser:
                 return
             print(f"NOTICE: {selector} moved away from under a click")
         raise AssertionError(f"{CLICK_ATTEMPTS} clicks missed {selector}")
+
+    def download(self, selector: str) -> Path:
+        """Clicks on something that saves a file, and returns that file."""
+        folder = Path(tempfile.mkdtemp(dir=self._folder.name))
+        self._command("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(folder))
+        self.click(selector)
+        deadline = time.monotonic() + PATIENCE_S
+        # Chromium gives a file its name when it is whole.
+        while not (saved := [file for file in folder.iterdir() if file.suffix != ".crdownload" and file.name[0] != "."]):
+            assert time.monotonic() < deadline, f"{selector} saves no file"
+            time.sleep(DOWNLOAD_PAUSE_S)
+        return saved[0]
 
     def point_at(self, expression: str) -> None:
         """Moves the pointer to the middle of the element that an expression yields."""

@@ -22,6 +22,7 @@ DESKTOP, PHONE = (1000, 800), (360, 740)
 # The longest name that a worker may have, in the widest letters.
 LONG_NAME = "W" * 58 + "-t6cf9"
 TAB, ENTER = "\ue004", "\ue007"
+TABS_MAX = 20
 
 
 def program(instruction: str) -> bytes:
@@ -77,13 +78,20 @@ class Page(unittest.TestCase):
         script = """
             const headline = document.querySelector(arguments[0]);
             const colour = ["good", "bad", "unsure"].find((each) => headline.classList.contains(each)) ?? "";
-            return [headline.textContent.slice(2), colour, document.querySelectorAll(".good:not(#workers *, #jobs *)").length > 0];"""
+            return [headline.textContent.slice(2), colour, document.querySelectorAll(".good:not(#workers *, #jobs *, #earlier *)").length > 0];"""
         self.assertEqual(self.browser.run(script, selector), [words, colour, colour == "good"])
         self.assert_fits()
 
     def ask(self, expression: str) -> None:
         self.browser.run("document.querySelector('#question').select()")
         self.browser.press(expression + ENTER)
+
+    def tab_to(self, selector: str) -> None:
+        for _ in range(TABS_MAX):
+            self.browser.press(TAB)
+            if self.browser.run("return document.activeElement.matches(arguments[0])", selector):
+                return
+        self.fail(f"{TABS_MAX} tabs do not reach {selector}")
 
     def go_home(self) -> None:
         self.browser.click("#home")
@@ -110,11 +118,16 @@ class Page(unittest.TestCase):
     def test_the_digits_of_a_constant_are_computed(self) -> None:
         self.open_with_workers()
         self.browser.wait(READY)
-        self.browser.run("document.querySelector('#constant').focus()")
-        self.browser.press("ln(3 - pi)" + ENTER)
-        self.browser.wait(says("#refusal", "ln("))
-        self.browser.run("document.querySelector('#constant').select()")
-        self.browser.press("-10^3000 - pi" + ENTER)
+        self.ask("ln(3 - pi)")
+        self.browser.wait(says("#answer .sentence", "ln("))
+        self.assertIsNone(self.browser.run("return document.querySelector('#compute')"))
+        self.ask("-10^3000 - pi")
+        self.browser.wait(says("#answer .answer", "e3000"))
+        self.browser.run("document.querySelector('#decimals').select()")
+        self.browser.press("many" + ENTER)
+        self.browser.wait(says("#refusal", "decimals"))
+        self.browser.run("document.querySelector('#decimals').select()")
+        self.browser.press("1000" + ENTER)
         self.browser.wait(OVER)
         self.browser.wait(says("#value", "-1000"))
         self.browser.run("document.querySelector('#digits').focus()")
@@ -439,15 +452,16 @@ class Page(unittest.TestCase):
         self.browser.open(self.cluster.page)
         self.browser.wait(READY)
         self.browser.wait(says("#attention", "All is well"))
-        # The five views, and the way to the box.
-        self.browser.press(6 * TAB + ENTER + "6 * 7" + ENTER)
+        # The page opens with the keyboard in the field.
+        self.browser.press("6 * 7" + ENTER)
         self.browser.wait(says("#answer .answer", "42"))
         self.assert_accessible()
-        # The box's three buttons, the ready-made jobs, and their button.
-        self.browser.press(5 * TAB + ENTER)
+        self.tab_to("#submit button")
+        self.browser.press(ENTER)
         self.browser.wait(OVER)
         self.assertEqual(self.browser.run("return document.activeElement.id"), "job-title", "the keyboard goes on at the job")
-        self.browser.press(TAB + "999 999" + ENTER)
+        self.tab_to("#digits")
+        self.browser.press("999 999" + ENTER)
         self.browser.wait(says("#found", "at decimal 762"))
         self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), 360)
         self.browser.click("nav a[href='/jobs']")

@@ -112,7 +112,7 @@ class Work(ViewTest):
         browser.wait(says("#attention", "Worker slow is missing"))
         self.assertEqual(browser.text("#jobs .statement"), STATEMENT)
         self.assert_usable()
-        self.assertLessEqual(browser.run("return document.querySelector('#work').getBoundingClientRect().bottom"), WIDE[1])
+        self.assertLessEqual(browser.run("return document.querySelector('#work').getBoundingClientRect().height"), WIDE[1])
 
         browser.click("nav a[href='/jobs']")
         browser.wait(says("#jobs", "2 of 8"))

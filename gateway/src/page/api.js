@@ -1,6 +1,7 @@
 // Requests to the gateway. A refusal is thrown as an error with the gateway's sentence and the HTTP status. A request
 // that lacks the key waits until the user has given it.
 
+import { addressOf } from "./address.js";
 import { askForKey } from "./session.js";
 
 // How often something is read again. The pause is at least `interval_ms`. It grows with the answer, so that the reading stays
@@ -10,7 +11,7 @@ const PACE = { interval_ms: 5_000, bytesPerSecond: 25_000, pauseFactor: 0 };
 const HIDDEN_FACTOR = 10;
 
 export async function request(path, options = {}) {
-  const response = await fetch(path, options).catch(() => {
+  const response = await fetch(addressOf(path), options).catch(() => {
     // A browser does not send a file that was saved again after it was chosen.
     const hint = options.body instanceof FormData ? ", or a file has changed since it was added; add it again" : "";
     throw new Error(`the gateway does not answer${hint}`);
@@ -19,6 +20,8 @@ export async function request(path, options = {}) {
     await askForKey();
     return request(path, options);
   }
+  // Another tab may have signed the browser in with the key that only reads.
+  if (response.status === 403 && options.method) dispatchEvent(new Event("rights"));
   if (!response.ok) {
     const answer = await response.json().catch(() => ({}));
     throw Object.assign(new Error(answer.error ?? `${response.status} ${response.statusText}`), { status: response.status });
@@ -65,6 +68,7 @@ export async function post(path, body, signal) {
 }
 
 export const filePath = (job, file) => `/api/v1/jobs/${job}/files/${file}`;
+export const fileAddress = (job, file) => addressOf(filePath(job, file));
 
 // Reads a part of a job's file. The part is empty if it begins after the file's end.
 export async function readPart(job, file, from, length) {

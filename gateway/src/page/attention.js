@@ -1,5 +1,6 @@
 // Lists what needs somebody's attention, or says that nothing does.
 
+import { addressOf } from "./address.js";
 import { element, jobLink, patch, say, withCode, withCommas, workerLink } from "./elements.js";
 import { isStale } from "./outage.js";
 import { isPeerMissing } from "./peers.js";
@@ -17,9 +18,9 @@ const aboutWorker = ({ worker, name }, text) => ["Worker ", workerLink(worker ??
 // Gives a list the form of the gateway's selections.
 const selection = (items) => ({ count: items.length, first: items.slice(0, LINES_MAX) });
 
-function lines({ count, first }, describe, address, rest) {
+function lines({ count, first }, describe, path, rest) {
   const more = count - first.length;
-  const link = more > 0 ? [[element("a", { href: address }, `${more.toLocaleString()} more ${rest}`)]] : [];
+  const link = more > 0 ? [[element("a", { href: addressOf(path) }, `${more.toLocaleString()} more ${rest}`)]] : [];
   return [...first.map(describe), ...link];
 }
 
@@ -102,7 +103,8 @@ function troubles(cluster) {
 
 // The line for a cluster without troubles. It is green only if the rest of the view shows no bad news, however old.
 function calm(at) {
-  const hasBadNews = at("attention").closest("#view")?.querySelector(":is(#answer, #jobs, #machines) :is(.bad, .unsure)");
+  const badNews = ":is(#answer, #earlier, #jobs, #machines) :is(.bad, .unsure)";
+  const hasBadNews = at("attention").closest("#view")?.querySelector(badNews);
   if (hasBadNews) return element("li", { class: "quiet" }, "The cluster needs no attention, but not all results here are good.");
   return element("li", { class: "good" }, "All is well: nothing needs attention.");
 }
@@ -125,6 +127,7 @@ export function openAttention(at) {
   return (cluster) => {
     const found = cluster.error ? warningLines(cluster) : troubles(cluster);
     patch(at("attention"), found.length || isStale() || !cluster.isComplete ? found.map((line) => element("li", {}, ...line)) : [calm(at)]);
+    say(at("attention-title"), found.length ? "Needs attention" : "The cluster");
     at("first-worker").hidden = isStale() || cluster.workers?.here !== 0;
   };
 }

@@ -1,14 +1,21 @@
-// The box that takes an expression, a list of expressions, a file of digits, a job file with the files that it names, or a certificate.
+// The box that takes a question, a definition, a list of expressions, a file of digits, a job file with the files that
+// it names, a certificate or a report.
 
+import { isReadOnly } from "./access.js";
+import { addressOf } from "./address.js";
+import { drawAnswer, stageOf } from "./answer.js";
 import { json, post } from "./api.js";
+import { ask, followJobs, resume } from "./asking.js";
 import { checkCertificate } from "./certificate.js";
-import { drawCircle } from "./circle.js";
-import { drawConclusion, drawRemarks } from "./conclusion.js";
 import { Draft, claimForm, isQuestion } from "./draft.js";
-import { element, say, workerLink } from "./elements.js";
+import { openEarlier } from "./earlier.js";
+import { button, element, patch, say, withCode } from "./elements.js";
+import { isOpen } from "./entry.js";
 import { chosenFiles } from "./files.js";
+import { openLanguage } from "./language.js";
+import { addDefinition, definitionsInForce, entryWith, watchNotebook } from "./notebook.js";
 import { go } from "./router.js";
-import { dissents, voter } from "./words.js";
+import { dissents } from "./words.js";
 
 // A job whose check finds nothing wrong and less work than this starts without a second look.
 const SHORT_JOB_S = 10;
@@ -36,22 +43,8 @@ function advice({ sound, warnings, digits }) {
   return element("p", {}, "The job is checked. Run starts it.");
 }
 
-function drawAnswer({ answer, conclusion, worth, notes, elapsed_ms }, ballots) {
-  const outvoted = ballots.filter(dissents);
-  const words = element("div", {},
-    // The sentence on a value quotes only its beginning.
-    ...conclusion.kind === "value"
-      ? [element("p", { class: "answer computed" }, answer), ...drawRemarks(conclusion)]
-      : drawConclusion(conclusion, outvoted.length > 0),
-    ...notes.map((note) => element("p", {}, note)),
-    ...outvoted.map(({ worker, name }) => element("p", { class: "bad" }, workerLink(worker, name), " was outvoted.")),
-    element("p", {}, worth),
-    element("p", { class: "quiet" }, `Voted: ${ballots.map(voter).join(", ") || "nobody"}, in ${Math.ceil(elapsed_ms)} ms`));
-  return element("div", { class: "beside" }, words, element("div", {}, ...drawCircle(ballots)));
-}
-
-// Returns the function that loads the names of the ready-made jobs, unless they are loaded. `onShown` is called whenever
-// the box shows something else, with the ballots that were outvoted on its last question.
+// Returns the function that loads the ready-made jobs and the language's table, unless they are loaded. `onShown` is
+// called whenever the box shows something else, with the ballots that were outvoted on the question that it shows.
 export function openBox(at, closed, onShown) {
   const question = at("question");
   const draft = new Draft(question);
@@ -61,34 +54,87 @@ export function openBox(at, closed, onShown) {
   // Ends the checks of what is in the box now, because the gateway makes only two at a time.
   let outdated = new AbortController();
   let isSubmitting = false;
-  let outvoted = [];
+  // The id of the notebook's entry that stands below the field, if one does.
+  let shownId = null;
+  const actions = {
+    askAgain: (entry) => show(ask(entry)),
+    computeDigits: (request) => isSubmitting ||
+      attempt("Checking the constant…", (isCurrent) => computeDigits(request, isCurrent), at("offer")),
+  };
+  const drawEarlier = openEarlier(at, (entry) => {
+    fill(entry.typed);
+    show(entry.id);
+  });
+  const loadLanguage = openLanguage(at, fill);
   closed.addEventListener("abort", () => outdated.abort());
 
-  // Shows `waiting`, and then the elements to which `action` resolves, unless another action has begun since.
-  async function attempt(waiting, action) {
+  // Shows `waiting`, and then the elements to which `action` resolves, unless another action has begun since. They
+  // replace the answer, unless their `place` is below it.
+  async function attempt(waiting, action, place = at("answer")) {
     const token = Symbol();
     latest = token;
     const isCurrent = () => token === latest && question.isConnected;
     say(at("refusal"), "");
-    at("answer").replaceChildren(...waiting ? [element("p", { class: "quiet" }, waiting)] : []);
+    at("offer").replaceChildren();
+    if (place === at("answer")) shownId = null;
+    place.replaceChildren(...waiting ? [element("p", { class: "quiet" }, waiting)] : []);
+    drawNotebook();
     const [shown, refusal] = await action(isCurrent).then((made) => [made ?? [], ""], (error) => [[], error.message]);
     if (!isCurrent()) return;
     say(at("refusal"), refusal);
-    at("answer").replaceChildren(...shown);
-    onShown(outvoted);
+    place.replaceChildren(...shown);
+    drawNotebook();
   }
 
   async function submit(body, isCurrent, checkText) {
     isSubmitting = true;
     const { job } = await post("jobs", body).finally(() => { isSubmitting = false; });
-    if (isCurrent()) go(`/jobs/${job}`, { checked: checkText });
+    if (isCurrent()) go(addressOf(`/jobs/${job}`), { checked: checkText });
   }
 
-  async function ask() {
-    const answered = await post("ask", { expression: question.value.trim() });
-    const { ballots } = answered;
-    outvoted = ballots.filter(dissents);
-    return [drawAnswer(answered, ballots)];
+  // Shows the notebook's entry that stands below the field, and the lists around it.
+  function drawNotebook() {
+    const entry = entryWith(shownId);
+    const isDrawn = entry && at("answer").firstElementChild?.dataset.key === stageOf(entry);
+    if (shownId && (!isDrawn || isOpen(entry))) patch(at("answer"), entry ? [drawAnswer(entry, actions)] : []);
+    // The field needs no echo.
+    at("answer").classList.toggle("of-field", entry?.typed === question.value.trim());
+    drawEarlier(shownId);
+    onShown(entry?.result?.ballots.filter(dissents) ?? []);
+  }
+
+  function show(id) {
+    latest = null;
+    shownId = id;
+    say(at("refusal"), "");
+    at("offer").replaceChildren();
+    drawNotebook();
+  }
+
+  // Asks the question in the field, or keeps it if it is a definition.
+  async function askTyped(isCurrent) {
+    const typed = question.value.trim();
+    const definitions = definitionsInForce().map(({ text }) => text);
+    const parsed = await post("parse", { expression: typed, definitions });
+    const { kind, expression, name, constant, may_be_long, notes } = parsed;
+    if (kind !== "definition") {
+      // A job would not return the rows of a table.
+      const id = ask({ typed, expression, notes, constant, mayBeLong: may_be_long && kind === "question" });
+      if (isCurrent()) show(id);
+      return [];
+    }
+    addDefinition({ name, text: expression });
+    if (question.value.trim() === typed) question.value = "";
+    const sentences = [`\`${name}\` is defined for your next questions.`, ...notes];
+    return sentences.map((sentence) => element("p", {}, ...withCode(sentence)));
+  }
+
+  function fill(text) {
+    draft.clear();
+    question.value = text;
+    changed();
+    question.focus();
+    at("box").scrollIntoView({ block: "nearest" });
   }
 
   // Checks the job, and submits it if `isRun` and its check is harmless or has been seen.
@@ -111,13 +157,11 @@ export function openBox(at, closed, onShown) {
   const listButton = (form) => submitButton("Run it as a list of expressions instead", form);
 
   function submitButton(label, body, checkText) {
-    const button = element("button", { type: "button" }, label);
-    button.addEventListener("click", () => isSubmitting || attempt("Submitting…", (isCurrent) => submit(body, isCurrent, checkText)));
-    return button;
+    const start = () => attempt("Submitting…", (isCurrent) => submit(body, isCurrent, checkText));
+    return button({}, label, () => isSubmitting || start());
   }
 
-  async function computeDigits(isCurrent) {
-    const request = { constant: at("constant").value, decimals: at("decimals").value };
+  async function computeDigits(request, isCurrent) {
     const found = await post("check", request, outdated.signal);
     if (!isCurrent()) return [];
     const checkText = found.notes + found.text;
@@ -126,18 +170,18 @@ export function openBox(at, closed, onShown) {
   }
 
   function examine(isRun) {
-    if (isSubmitting) return;
+    if (isSubmitting || isReadOnly()) return;
     if (draft.certificate) attempt("Checking the certificate…", () => checkCertificate(draft.certificate, draft.valueFile(), outdated.signal));
     else if (!isQuestion(question.value)) attempt("Checking the job…", (isCurrent) => checkJob(isCurrent, isRun));
-    else if (isRun) attempt("Asking the cluster…", ask);
+    else if (isRun) attempt("Asking the cluster…", askTyped);
   }
 
-  // Withdraws what was said about the box's earlier content.
+  // Withdraws what was said about the box's earlier content. An answer stays, because it names its question.
   function changed() {
     check = null;
     outdated.abort();
     outdated = new AbortController();
-    attempt("", async () => []);
+    attempt("", async () => [], at(shownId ? "offer" : "answer"));
     const names = draft.names();
     at("attached").replaceChildren(...names.slice(0, NAMES_SHOWN_MAX).flatMap((name) => {
       const remove = element("button", { type: "button", "aria-label": `Remove ${name}` }, `${name} ×`);
@@ -175,15 +219,18 @@ export function openBox(at, closed, onShown) {
     event.preventDefault();
     if (!isSubmitting) attempt("Submitting…", (isCurrent) => submit({ name: at("ready-made").value }, isCurrent));
   });
-  at("compute").addEventListener("submit", (event) => {
-    event.preventDefault();
-    if (!isSubmitting) attempt("Checking the constant…", computeDigits);
-  });
+  for (const example of at("examples").querySelectorAll("button")) {
+    example.addEventListener("click", () => {
+      fill(example.querySelector("code").textContent);
+      examine(true);
+    });
+  }
   question.addEventListener("input", ({ inputType }) => {
     const isCorrection = !draft.certificate && at("refusal").textContent && !check;
     draft.forgetCertificate();
     // An error stays while it is being corrected.
-    if (!isCorrection) changed();
+    if (isCorrection) drawNotebook();
+    else changed();
     if (inputType === "insertFromPaste") examine(false);
   });
   question.addEventListener("keydown", (event) => {
@@ -194,7 +241,13 @@ export function openBox(at, closed, onShown) {
     }
   });
 
+  watchNotebook(drawNotebook, closed);
+  if (!isReadOnly()) resume();
+  drawNotebook();
+  followJobs(closed, () => !isReadOnly());
+
   return async () => {
+    loadLanguage();
     if (at("ready-made").length) return;
     // After a failure, the next poll tries again.
     const names = await json("ready-made").catch(() => []);

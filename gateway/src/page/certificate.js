@@ -1,9 +1,9 @@
 // Has the gateway check a certificate, and shows what it proves.
 
 import { post } from "./api.js";
-import { drawConclusion } from "./conclusion.js";
-import { element } from "./elements.js";
-import { capitalised } from "./words.js";
+import { drawConclusion, drawRemarks } from "./conclusion.js";
+import { definitions, element } from "./elements.js";
+import { capitalised, counted } from "./words.js";
 
 // `files` maps the fields of the form to files.
 function verify(files, signal) {
@@ -13,6 +13,21 @@ function verify(files, signal) {
 }
 
 const forShell = ({ name }) => /^\w[\w.-]*$/.test(name) ? name : `'${name.replace(/^-/, "./-").replaceAll("'", "'\\''")}'`;
+
+// Shows what the certificate in a report has, for the reader to compare with the report's text.
+function drawReport({ lines, more_lines, digest, caveat }) {
+  const drawLine = ({ question, answer }) => [
+    element("dt", {}, element("code", {}, question)),
+    element("dd", {}, answer ?? ""),
+  ];
+  const pairs = [...lines.flatMap(drawLine), ...definitions({ digest })];
+  return element("div", { id: "carried" },
+    element("h2", {}, "The report's certificate has"),
+    element("div", { class: "lines", tabindex: 0, role: "group", "aria-label": "Questions and answers" },
+      element("dl", {}, ...pairs)),
+    ...more_lines ? [element("p", { class: "quiet" }, `and ${counted(more_lines, "more line")}`)] : [],
+    ...drawRemarks({ remarks: [capitalised(caveat)] }));
+}
 
 // Returns the elements that show the result. `beside` is the value, or a file that the job has read.
 export async function checkCertificate(certificate, beside, signal) {
@@ -32,14 +47,17 @@ export async function checkCertificate(certificate, beside, signal) {
     : [element("p", { class: "answer bad" }, "Not proven")];
   return [
     ...lead,
+    ...found.report ? [drawReport(found.report)] : [],
     element("p", {}, found.headline ?? found.reason),
-    ...found.holds && !beside ? [element("p", {}, "No value was compared. Drop the value file to compare it.")] : [],
+    ...found.holds && !beside && !found.report
+      ? [element("p", {}, "No value was compared. Drop the value file to compare it.")]
+      : [],
     element("p", { id: "who-checked", class: "quiet" },
       "This page's gateway has checked it, so you are trusting the gateway. To trust nobody, run ",
       element("code", {}, `${command} --recheck`),
       " on your own machine: it checks the signatures and computes every task again."),
     ...(found.sections ?? []).flatMap(({ title, sentences }) => [
-      element("h3", {}, capitalised(title)),
+      element("h2", {}, capitalised(title)),
       element("ul", {}, ...sentences.map((sentence) => element("li", {}, sentence))),
     ]),
   ];

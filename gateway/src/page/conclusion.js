@@ -14,21 +14,25 @@ const KINDS = {
   undecided: { sign: "?", words: "undecided", colour: "unsure" },
 };
 
+// A statement that is not proven, but agrees to all digits or has a probable prime, is no warning.
+const PRESUMED = { sign: "≈", colour: "computed" };
+
 // A sentence begins with the answer, as in "wrong: the first wrong decimal is 12".
-function split({ kind, sentence, bounds: [bound] = [] }) {
+function split({ kind, sentence, lead, bounds: [bound] = [] }) {
   if (sentence === bound?.sentence) {
-    return { answer: bound.finding.replaceAll("`", ""), reason: sentence.slice(`${bound.finding}, and `.length) };
+    const reason = sentence.slice(bound.finding.length).replace(/^, (and )?/, "");
+    return { answer: bound.finding.replaceAll("`", ""), reason };
   }
   const [, answer = KINDS[kind].words, reason = sentence] = sentence.match(/^([a-z ]{1,20}): (.*)/s) ?? [];
-  return { answer, reason };
+  return { answer: lead ?? answer, reason };
 }
 
 // The part of the sentence that is not in the headline.
 const reasonOf = (conclusion) => split(conclusion).reason;
 
 // Returns the `text` and `colour` of a conclusion's headline. It is not green above a worker's wrong answer.
-function headline(conclusion, hasDissent) {
-  const { sign, colour } = KINDS[conclusion.kind];
+export function headline(conclusion, hasDissent) {
+  const { sign, colour } = conclusion.presumed ? PRESUMED : KINDS[conclusion.kind];
   return { text: `${sign}\u00a0${split(conclusion).answer}`, colour: hasDissent && colour === "good" ? "" : colour };
 }
 

@@ -2,9 +2,15 @@
 
 import { baseName, folderOf, textOf } from "./files.js";
 
+const REPORT_FILE = "report.html";
 // The files of a results folder that are not the value.
-const BESIDE_A_CERTIFICATE = ["report.json", "ballots.json", "job.toml"];
+const BESIDE_A_CERTIFICATE = ["report.json", "ballots.json", "job.toml", REPORT_FILE];
 const CERTIFICATE_MAGIC = "QUORCERT";
+// Every report has this in its head.
+const REPORT_MARK = '<meta name="generator" content="Quorate">';
+const CARRIED_CERTIFICATE = 'href="data:application/x-quorate-certificate;base64,';
+// A page that has lost its head is searched for a certificate up to this many bytes.
+const REPORT_BYTES_MAX = 100 << 20;
 // The number of bytes in which a job file under another name is recognised.
 const HEAD_BYTES = 4096;
 const NAME_LENGTH_MAX = 64;
@@ -23,6 +29,16 @@ async function isCertificate({ path, file }) {
   return path.endsWith(".quorate") || !folderOf(path) && await file.slice(0, CERTIFICATE_MAGIC.length).text() === CERTIFICATE_MAGIC;
 }
 
+// Whether a file is a report, which carries a certificate. A browser may have renamed it too.
+async function isReport({ path, file }) {
+  if (baseName(path) === REPORT_FILE) return true;
+  if (folderOf(path)) return false;
+  const head = await file.slice(0, HEAD_BYTES).text();
+  if (head.includes(REPORT_MARK)) return true;
+  const isPage = /\.html?$/i.test(path) && file.size <= REPORT_BYTES_MAX;
+  return isPage && (await file.text()).includes(CARRIED_CERTIFICATE);
+}
+
 // Returns the certificate or job file that is nearest to the top of `files`, if there is one.
 async function mainFile(files) {
   const found = [];
@@ -30,6 +46,8 @@ async function mainFile(files) {
     if (await isCertificate(each)) found.push({ ...each, isCertificate: true });
     else if (/\.toml$/i.test(each.path) && !isOtherToml(each)) found.push(each);
   }
+  // A folder of results has a certificate beside its report, and a job may have a report among its files.
+  for (const each of found.length ? [] : files) if (await isReport(each)) found.push({ ...each, isCertificate: true });
   // An editor may add `.txt` to a name.
   for (const each of found.length ? [] : files.filter(({ path }) => !folderOf(path) && !isProgram(path))) {
     if (/^\s*kind\s*=\s*["'“”]/m.test(await textOf(each.file.slice(0, HEAD_BYTES)))) found.push(each);
@@ -111,6 +129,11 @@ export class Draft {
     return path.split("/").some((name) => text.includes(name));
   }
 
+  clear() {
+    this.files.clear();
+    this.certificate = null;
+  }
+
   forgetCertificate() {
     if (this.certificate) this.files.clear();
     this.certificate = null;
@@ -144,7 +167,9 @@ export class Draft {
       if (!list.size) throw new Error(`${path} is empty.`);
       form.append("job", list);
     } else {
-      throw new Error(files.length ? "Add the job file that names these files, or give one list alone." : "Type an expression, or add a job file.");
+      throw new Error(files.length
+        ? "Add the job file that names these files, or give one list alone."
+        : "Type a question, or add a file.");
     }
     return form;
   }

@@ -1,10 +1,12 @@
 // The view at `/jobs/NAME-OR-ID`: a job's progress and votes, and then its verdict, answer and files.
 
-import { filePath, json, request, watch } from "./api.js";
+import { addressOf } from "./address.js";
+import { fileAddress, filePath, json, request, watch } from "./api.js";
 import { drawCircle } from "./circle.js";
 import { drawBounds, explanation, jobHeadline } from "./conclusion.js";
 import { quotedDifferences, showDifferences } from "./differences.js";
-import { coloured, element, mount, patch, say, withCommas, workerLink } from "./elements.js";
+import { drawDownloads } from "./downloads.js";
+import { coloured, element, mount, patch, say, setTitle, visible, withCommas, workerLink } from "./elements.js";
 import { addPagedList } from "./list.js";
 import { ratesText } from "./load.js";
 import { isStale } from "./outage.js";
@@ -72,7 +74,8 @@ function showStatus(at, status) {
   at("job-progress").value = progress.permille;
   at("job-progress").hidden = !hasShare(progress) || Boolean(status.hasStrip);
   at("interim").hidden = isOver(progress) || !searchesOf(progress).some(({ settled }) => settled);
-  at("interim-certificate").href = `${filePath(status.job, "certificate.quorate")}?interim=true`;
+  at("interim-certificate").href = `${fileAddress(status.job, "certificate.quorate")}?interim=true`;
+  at("interim-report").href = `${fileAddress(status.job, "report.html")}?interim=true`;
   at("stop").hidden = isOver(progress);
 }
 
@@ -138,7 +141,13 @@ async function showResult(at, status, followed) {
   const [hasValue] = await Promise.all(summary.screening
     ? [showScreening(at, job, summary.screening)]
     : [showValue(at, job), showEndedVotes(at, summary, followed), showVotes(at, summary)]);
-  at("files").replaceChildren(...[...summary.files, "job.toml"].map((file) => element("a", { href: filePath(job, file), download: file }, file)));
+  const fileLink = (file) => element("a", { href: fileAddress(job, file), download: file }, file);
+  at("files").replaceChildren(...[...summary.files, "job.toml"].map(fileLink));
+  at("downloads").replaceChildren(...drawDownloads(job, summary.files));
+  // The value says of any two sides that they agree if they cannot be told apart, whatever the statement claims.
+  const isUndecided = status.conclusion?.lead === "undecided";
+  at("value-section").hidden = isUndecided && subject.statement_count === 1;
+  at("value-caveat").hidden = !status.conclusion?.answers?.agrees || Boolean(status.conclusion.presumed);
   at("value-option").hidden = !hasValue;
   at("job-result").hidden = false;
 }
@@ -171,11 +180,13 @@ export function openJob(nameOrId, closed) {
     events?.close();
     over.abort();
     showWork(at, null);
-    conclude().then(() => showResult(at, status, followed)).catch((error) => at("job-state").append(`: ${error.message}`));
+    conclude()
+      .then(() => showResult(at, status, followed))
+      .catch((error) => at("job-state").append(`: ${visible(error.message)}`));
   }
 
   function follow() {
-    events = new EventSource(`/api/v1/jobs/${status.job}/events`);
+    events = new EventSource(addressOf(`/api/v1/jobs/${status.job}/events`));
     events.onmessage = ({ data }) => advance(JSON.parse(data));
     // A browser tries again by itself only if the connection broke.
     events.onerror = ({ target }) => target.readyState === EventSource.CLOSED && retry(follow);
@@ -191,7 +202,7 @@ export function openJob(nameOrId, closed) {
     }
     if (closed.aborted) return;
     status.submitted_ms = Date.now() - status.age_ms;
-    document.title = `${status.name} · Quorate`;
+    setTitle(status.name);
     say(at("job-title"), status.name);
     at("job-state").className = "";
     advance(status.progress);

@@ -1,7 +1,7 @@
 // A table that sorts, filters, searches and turns pages, with its state in the address.
 
 import { json, repeat } from "./api.js";
-import { element, patch, say } from "./elements.js";
+import { button, element, patch, say } from "./elements.js";
 import { parameter, setParameter } from "./router.js";
 
 const PAGES_MAX = 1e9;
@@ -27,20 +27,15 @@ export function addPagedList(section, { name, columns, filterNames, pageRows = 2
     draw();
   }
 
-  function button(id, label, text, action) {
-    const made = element("button", { type: "button", id, "aria-label": label }, text);
-    made.addEventListener("click", action);
-    return made;
-  }
-
   const headings = Object.keys(columns).map((title) => {
     const sort = () => change("sort", state("sort") === title ? `-${title}` : title);
-    return element("th", { scope: "col" }, button(undefined, undefined, title, sort));
+    return element("th", { scope: "col" }, button({}, title, sort));
   });
   const body = element("tbody", { id: name });
   const count = element("span", { id: `${name}-count`, class: "quiet" });
-  const previous = button(`${name}-previous`, `Previous ${name}`, "Previous", () => page > 0 && change("page", page));
-  const next = button(`${name}-next`, `Next ${name}`, "Next", () => change("page", page + 2));
+  const previous = button({ id: `${name}-previous`, "aria-label": `Previous ${name}` }, "Previous",
+    () => page > 0 && change("page", page));
+  const next = button({ id: `${name}-next`, "aria-label": `Next ${name}` }, "Next", () => change("page", page + 2));
 
   if (filterNames) {
     const search = element("input", { id: `${name}-search`, type: "search", placeholder: "Search", "aria-label": `Search the ${name}`, value: state("search") });

@@ -1,5 +1,6 @@
 // The overview's section on load: the sums, and a row for each of a few workers, or a cell for each of many.
 
+import { addressOf } from "./address.js";
 import { watch } from "./api.js";
 import { element, patch, say, shape, workerAddress, workerLink } from "./elements.js";
 import { byteSize, drawCards, drawCores, gauge, memoryText, percent, ratesText } from "./load.js";
@@ -42,7 +43,10 @@ function drawWorker(worker) {
 
 // Says why cards are idle, unless their rows do, and which workers the sums leave out.
 function drawRemarks({ workers, load: { idle_cards, unreported } }) {
-  const idle = ({ count, reason }) => [element("a", { href: "/workers?workers-show=idle+cards" }, counted(count, "idle card")), `: ${reason}`];
+  const idle = ({ count, reason }) => [
+    element("a", { href: addressOf("/workers?workers-show=idle+cards") }, counted(count, "idle card")),
+    `: ${reason}`,
+  ];
   const lines = [
     ...workers.all.length ? [] : idle_cards.map(idle),
     ...unreported ? [[`The sums leave out ${counted(unreported, "worker")} whose load is not known.`]] : [],

@@ -4,7 +4,7 @@
 // condition are one path, and the map has one link, which follows the pointer and the arrow keys. So the document does
 // not grow with the fleet.
 
-import { element, patch, say, shape, shortened, workerAddress } from "./elements.js";
+import { element, patch, say, shape, shortened, visible, workerAddress } from "./elements.js";
 import { go } from "./router.js";
 import { CONDITIONS, countWords, isFault, rankOf } from "./units.js";
 import { counted } from "./words.js";
@@ -133,7 +133,7 @@ export function addMap(parent, { isLinked }, closed) {
     chosen = block;
     if (!isLinked) return;
     link.href = workerAddress(block.group.worker);
-    link.ariaLabel = groupWords(block.group);
+    link.ariaLabel = visible(groupWords(block.group));
     Object.assign(link.style, { left: `${block.x}px`, top: `${block.y}px`, width: `${block.width}px`, height: `${block.height}px` });
     if (!link.isConnected) frame.append(link);
   }

@@ -1,5 +1,6 @@
-// The view at `/`: what needs attention, what is running, and how busy the machines are. It also has the box.
+// The view at `/`: the box with its answers, what needs attention, what is running, and how busy the machines are.
 
+import { addressOf } from "./address.js";
 import { watch } from "./api.js";
 import { openAttention } from "./attention.js";
 import { openBox } from "./box.js";
@@ -13,7 +14,7 @@ import { counted } from "./words.js";
 // Says so if a screening could not judge some units, because the map is in another view.
 function drawUnknownUnits(fleetWorkers, leftOut) {
   const count = fleetWorkers.reduce((sum, { unknown }) => sum + unknown.length, leftOut);
-  const link = element("a", { href: "/workers?workers-show=unknown+units" }, counted(count, "unit"));
+  const link = element("a", { href: addressOf("/workers?workers-show=unknown+units") }, counted(count, "unit"));
   return count ? [element("p", {}, coloured("A screening could not judge ", "unsure"), link, ".")] : [];
 }
 
@@ -35,7 +36,7 @@ export function openOverview(closed) {
     showAttention({ ...overview, peers: peers ?? [], outvotedInBox, faultyUnits: units, isComplete: Boolean(fleetWorkers && peers) });
   }
 
-  const loadReadyMade = openBox(at, closed, (outvoted) => {
+  const loadLists = openBox(at, closed, (outvoted) => {
     outvotedInBox = outvoted;
     showTroubles();
   });
@@ -49,14 +50,13 @@ export function openOverview(closed) {
     showTroubles();
   }, { interval_ms: 2_000, bytesPerSecond: 10_000 });
   openTimeline(at("timeline"), closed);
-  at("to-box").addEventListener("click", () => at("question").focus());
-  loadReadyMade();
+  loadLists();
 
   return (polled) => {
     overview = polled;
     at("work").hidden = Boolean(overview.error);
     if (!overview.error) {
-      loadReadyMade();
+      loadLists();
       showRunning(overview.jobs);
       showMachines(overview);
     }

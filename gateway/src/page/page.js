@@ -1,5 +1,7 @@
 // Signs in, opens the view that the address names, and polls the cluster for it.
 
+import { followAccess, isReadOnly, readAccess, readKey } from "./access.js";
+import { addressOf } from "./address.js";
 import { json, repeat } from "./api.js";
 import { openCoordinators } from "./coordinators.js";
 import { say } from "./elements.js";
@@ -24,12 +26,14 @@ const VIEWS = {
 };
 
 const summary = document.getElementById("summary");
+const links = document.querySelectorAll("nav a");
 
 // Reads the overview for the line at the top, and passes it to `update`, if there is one.
 async function poll(update, closed) {
   const [overview, { outage }] = await Promise.all([json("overview").catch((error) => ({ error })), json("outage").catch(() => ({}))]);
   if (closed.aborted) return;
   showOutage(outage);
+  if (!readKey() && !overview.error) readAccess();
   if (outage) {
     say(summary, "not current", "bad");
   } else if (overview.error) {
@@ -44,15 +48,20 @@ async function poll(update, closed) {
 function openView(path, closed) {
   const [, part, item] = path.split("/");
   const update = item ? VIEWS[part].one(decodeURIComponent(item), closed) : VIEWS[part].all(closed);
-  for (const link of document.querySelectorAll("nav a")) link.ariaCurrent = link.pathname !== `/${part}` ? null : item ? "true" : "page";
+  for (const link of links) link.ariaCurrent = link.pathname !== addressOf(`/${part}`) ? null : item ? "true" : "page";
   repeat(() => poll(update, closed), closed, { interval_ms: 1_000 });
 }
 
 async function begin() {
+  // The document's addresses are relative to the first view, and would lead elsewhere from the next.
+  for (const link of links) link.setAttribute("href", link.pathname);
   await useKeyInAddress();
+  await followAccess();
   route(openView);
+  document.querySelector(isReadOnly() ? "#view h1" : "#view :is(#question, h1:not(.unseen))").focus();
   watchForFiles((files) => {
-    if (!document.getElementById("box")) go("/");
+    if (isReadOnly()) return;
+    if (!document.getElementById("box")) go(addressOf("/"));
     document.getElementById("box").dispatchEvent(new CustomEvent("files", { detail: files }));
   });
 }

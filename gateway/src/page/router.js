@@ -1,5 +1,6 @@
 // Keeps the view and its state in the address, so that both can be shared, reloaded and gone back to.
 
+import { addressOf, currentPath } from "./address.js";
 import { movedPath } from "./history.js";
 
 let openView = null;
@@ -8,9 +9,9 @@ let current = null;
 function show() {
   current?.abort();
   current = new AbortController();
-  const path = movedPath(location);
-  if (path !== location.pathname) history.replaceState(history.state, "", path + location.search);
-  openView(location.pathname, current.signal);
+  const path = movedPath({ pathname: currentPath(), search: location.search });
+  if (path !== currentPath()) history.replaceState(history.state, "", addressOf(path) + location.search);
+  openView(path, current.signal);
 }
 
 // Calls `open(path, closed)` for this address and each later one. The signal `closed` fires when the view is left.
@@ -26,7 +27,7 @@ export function route(open) {
   show();
 }
 
-// The new view finds `state` in `history.state`.
+// `address` includes the prefix. The new view finds `state` in `history.state`.
 export function go(address, state = null) {
   history.pushState(state, "", address);
   show();

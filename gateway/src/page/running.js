@@ -1,5 +1,6 @@
 // The overview's section on jobs: the running ones with their strips or replicas, and the last results.
 
+import { addressOf } from "./address.js";
 import { watch } from "./api.js";
 import { drawResult, jobHeadline } from "./conclusion.js";
 import { element, jobLink, patch } from "./elements.js";
@@ -12,6 +13,7 @@ import { hasShare, pace } from "./words.js";
 
 // The list has room for this many finished jobs. A running one takes the room of two.
 const FINISHED_MAX = 4;
+const OPEN_JOBS = addressOf("/jobs?jobs-show=running");
 const PACE = { interval_ms: 1_000, bytesPerSecond: 10_000 };
 
 function drawProgress({ name, progress }, work) {
@@ -44,7 +46,7 @@ export function openRunning(at, closed) {
     const more = running.count - running.first.length;
     patch(at("jobs"), [
       ...running.first.map((job) => drawRunning(job, followed.get(job.job).work)),
-      ...more ? [element("li", {}, element("a", { href: "/jobs?jobs-show=running" }, `${more.toLocaleString()} more are open`))] : [],
+      ...more ? [element("li", {}, element("a", { href: OPEN_JOBS }, `${more.toLocaleString()} more are open`))] : [],
       ...running.count ? [] : [element("li", { class: "quiet" }, isStale() ? "No job was open when last known." : "No job is open.")],
       ...finished.slice(0, Math.max(0, FINISHED_MAX - 2 * running.count)).map(drawFinished),
     ]);

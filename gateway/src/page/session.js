@@ -1,5 +1,6 @@
 // Signs the browser in, with the key in the address or with one that it asks for.
 
+import { addressOf } from "./address.js";
 import { say } from "./elements.js";
 
 const at = (id) => document.getElementById(id);
@@ -9,7 +10,7 @@ let asking = null;
 
 // Exchanges the key for a cookie. Throws a sentence if the browser is not signed in afterwards.
 async function signIn(key) {
-  const send = (path, options) => fetch(path, options).catch(() => {
+  const send = (path, options) => fetch(addressOf(path), options).catch(() => {
     throw new Error("The gateway does not answer.");
   });
   // A header cannot hold every character, and a key has none that this changes.
@@ -45,6 +46,7 @@ export function askForKey(refusal = "") {
       }
       asking = null;
       showForm(false);
+      dispatchEvent(new Event("rights"));
       resolve();
     };
   });

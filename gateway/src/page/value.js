@@ -1,7 +1,7 @@
 // Shows and searches a job's value. It is read in pieces, because it may have ten thousand million digits.
 
 import { readPart } from "./api.js";
-import { element, say } from "./elements.js";
+import { element, say, visible } from "./elements.js";
 import { decimalIn } from "./words.js";
 
 const SHOWN_BYTES = 2_000;
@@ -17,7 +17,11 @@ const isBinary = (text) => text.includes("\0") || text.slice(0, -1).includes("\u
 // Marks `length` characters of `text` at `index`, and cuts the rest short.
 function excerpt(text, index, length) {
   const end = index + length;
-  return [`…${text.slice(Math.max(0, index - AROUND), index)}`, element("mark", {}, text.slice(index, end)), `${text.slice(end, end + AROUND)}…`];
+  return [
+    visible(`…${text.slice(Math.max(0, index - AROUND), index)}`),
+    element("mark", {}, text.slice(index, end)),
+    visible(`${text.slice(end, end + AROUND)}…`),
+  ];
 }
 
 async function find(job, wanted) {

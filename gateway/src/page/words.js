@@ -1,5 +1,6 @@
 // The words and colours that several views share.
 
+const KEPT_END_CHARS = 10;
 const STATES = { running: "running", correcting: "finishing", reconciled: "accepted", incomplete: "incomplete", abandoned: "abandoned" };
 
 export const isOver = ({ state }) => state !== "running" && state !== "correcting";
@@ -22,6 +23,23 @@ export const ballotColour = (ballot) => agrees(ballot) ? "agreed" : dissents(bal
 export const capitalised = (text) => text[0].toUpperCase() + text.slice(1);
 
 export const counted = (count, noun) => `${count.toLocaleString()} ${noun}${count === 1 ? "" : "s"}`;
+
+// Returns eight hexadecimal digits that tell texts apart, by FNV-1a. It is no cryptographic hash.
+export function fingerprint(text) {
+  const hash = [...text].reduce((sum, sign) => Math.imul(sum ^ sign.codePointAt(0), 0x01000193), 0x811c9dc5);
+  return (hash >>> 0).toString(16).padStart(8, "0");
+}
+
+// Shortens an answer. A number keeps its size: its exponent, or the count of its digits. Of other numbers, such as
+// fractions, a beginning would mislead, so their end stays too.
+export function cutShort(answer, charsMax) {
+  if (answer.length <= charsMax) return answer;
+  const head = answer.slice(0, charsMax);
+  if (/^-?\d+$/.test(answer)) return `${head}… (${answer.replace("-", "").length} digits)`;
+  const [number, exponent = ""] = answer.match(/^≈?-?\d+\.\d+…?(e-?\d+)?$/) ?? [];
+  if (number && head.includes(".")) return `${head.replace(/….*/, "")}…${exponent}`;
+  return `${answer.slice(0, charsMax - KEPT_END_CHARS)} … ${answer.slice(-KEPT_END_CHARS)}`;
+}
 
 const MOMENTS = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 

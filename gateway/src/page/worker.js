@@ -1,7 +1,7 @@
 // The view at `/workers/NAME-OR-KEY`: a worker's state and load, its tasks, its units, its dissents over time, and its jobs.
 
 import { watch } from "./api.js";
-import { definitions, element, jobLink, mount, patch, say, workerSearch } from "./elements.js";
+import { definitions, element, jobLink, mount, patch, say, setTitle, workerSearch } from "./elements.js";
 import { drawHours } from "./hours.js";
 import { addList } from "./list.js";
 import { byteSize, drawCards, drawCores, memoryText, ratesText } from "./load.js";
@@ -100,7 +100,7 @@ export function openWorker(nameOrKey, closed) {
     const heldEngines = worker.standing.filter(({ quarantine }) => quarantine).map(({ engine }) => engine);
     const cells = units.toSorted((one, other) => placeOf(one.unit) - placeOf(other.unit))
       .map((record) => ({ unit: record.unit, condition: isOfEngines(record.unit, heldEngines) ? "failed" : conditionOf(record) }));
-    document.title = `${worker.name} · Quorate`;
+    setTitle(worker.name);
     say(at("worker-title"), worker.name);
     showState();
     patch(at("trouble"), troubles(worker, sorted).map((sentence) => element("li", {}, sentence)));
