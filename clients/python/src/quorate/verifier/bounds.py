@@ -1,6 +1,5 @@
 """How far the unfinished searches of a job are settled without a gap."""
 
-from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
@@ -14,12 +13,15 @@ from .line_stages import (
     block_positions,
     blocks_of,
     line_steps,
+    next_step,
     number_of,
-    task_count,
+    steps_by_line,
 )
+from .points import bare, named, point_at, point_of
 from .scans import Keys, is_whole_reducer, scan_of
 from .search import Outcome
-from .superfluous import FIRST, LAST, position
+from .superfluous import positions_of
+from .wording import counted
 
 _SOUGHT = {"for": "counterexample", "all": "counterexample", "first": "hit", "exists": "hit", "find": "hit", "count": "hit"}
 """What each form of a search looks for."""
@@ -71,50 +73,40 @@ class _Prefix:
         """Say what is settled, if anything is."""
         if self.form not in _SOUGHT or not self.sides or self.last < self.lead_in:
             return None
-        found = f"{self.hits:,} hit{'s' * (self.hits > 1)}" if self.hits else f"no {_SOUGHT[self.form]}"
+        found = counted(self.hits, "hit") if self.hits else f"no {_SOUGHT[self.form]}"
         part = "" if self.part is None else f" in one `{self.form}` within the statement"
-        hits = [_hit(point) for point in self.listed] + ["..."] * (len(self.listed) < self.hits)
+        hits = [bare(point_of(point)) for point in self.listed] + ["..."] * (len(self.listed) < self.hits)
         listed = f" (hits: {', '.join(hits)})" if self.form == "find" and self.listed else ""
         return f"{found} up to {self._name(self.last)}{part}, from {self._name(self.lead_in)} on{listed}"
 
     def _name(self, at: int) -> str:
-        values: list[int] = []
-        for side in reversed(self.sides):
-            at, offset = divmod(at, side.stop - side.start)
-            values.insert(0, side.start + offset)
-        return ", ".join(f"{name} = {value}" for name, value in zip(self.variables, values, strict=False))
-
-
-def _hit(point: list[bytes]) -> str:
-    values = tuple(map(number_of, point))
-    return str(values[0] if len(values) == 1 else values)
+        return named(self.variables, point_at(self.sides, at))
 
 
 def describe_bounds(lines: Lines, stages: list[tuple[int, Any]], held: dict[int, bytes]) -> str:
-    """Say what each unfinished search has settled. Each of `stages` follows the number of its first task."""
+    """Say what each unfinished search has settled, with its statement."""
+    return "".join(
+        f"{finding}, and unfinished beyond: expression {line + 1}, `{' '.join(lines.texts[line].split())}`; "
+        for line, finding in bounds_of(lines, stages, held).items()
+    )
+
+
+def bounds_of(lines: Lines, stages: list[tuple[int, Any]], held: dict[int, bytes]) -> dict[int, str]:
+    """Say by line what each unfinished search has settled. Each of `stages` follows the number of its first task."""
 
     def outcome(index: int) -> Outcome:
         return decode(held[index]) if index in held else None
 
-    prefixes = dict(_cut_prefixes(lines, outcome))
-    steps: dict[int, list[tuple[Action, range]]] = defaultdict(list)
-    for first_task, stage in stages:
-        tasks = range(first_task)
-        for line, action in stage["Lines"]:
-            tasks = range(tasks.stop, tasks.stop + task_count(action))
-            steps[line].append((action, tasks))
+    prefixes = dict(_cut_prefixes(lines, outcome)) if lines.has_scans else {}
+    steps = steps_by_line(stages)
     for index, requesting in lines.requesting.items():
         answers = (outcome(index) or {}).get("Answers", [])
         for place, line in requesting:
             if place < len(answers) and "Needs" in answers[place]:
-                recorded = ((action, list(map(outcome, own))) for action, own in steps[line])
+                recorded = ((action, list(map(outcome, own))) for action, own in steps.get(line, []))
                 if prefix := _requested_prefix(answers[place]["Needs"], recorded, lines.texts[line], lines.keys):
                     prefixes[line] = prefix
-    return "".join(
-        f"{finding}, and unfinished beyond: expression {line + 1}, `{' '.join(lines.texts[line].split())}`; "
-        for line in sorted(prefixes)
-        if (finding := prefixes[line].finding())
-    )
+    return {line: finding for line in sorted(prefixes) if (finding := prefixes[line].finding())}
 
 
 def _cut_prefixes(lines: Lines, outcome: Callable[[int], Outcome]) -> Iterator[tuple[int, _Prefix]]:
@@ -124,9 +116,8 @@ def _cut_prefixes(lines: Lines, outcome: Callable[[int], Outcome]) -> Iterator[t
         assert scan is not None
         prefix = _Prefix(scan.form, scan.variables, scan.sides, 1 if scan.roundings else None, lines.keys.hits)
         for index in tasks:
-            fields = lines.tasks[index]["Scan"]
             if index < tasks.stop - len(scan.roundings):
-                prefix.add(range(position(fields[FIRST]), position(fields[LAST]) + 1), outcome(index))
+                prefix.add(positions_of(lines.tasks[index]), outcome(index))
             elif outcome(index) is None:
                 prefix.add_missing()
         if prefix.lacks_task:
@@ -136,7 +127,7 @@ def _cut_prefixes(lines: Lines, outcome: Callable[[int], Outcome]) -> Iterator[t
 def _requested_prefix(request: list[Any], recorded: Iterator[tuple[Action, list[Outcome]]], text: str, keys: Keys) -> _Prefix | None:
     """Follow the recorded steps of a line as long as they are the derived ones. Return its last scan if it is unfinished."""
     steps = line_steps(request, text, keys)
-    derived = next(steps, None)
+    derived = next_step(steps, None)
     prefix = None
     part = 1
     for action, outcomes in recorded:
@@ -156,10 +147,7 @@ def _requested_prefix(request: list[Any], recorded: Iterator[tuple[Action, list[
             case _:
                 prefix = None
                 part += 1
-        try:
-            derived = steps.send(outcomes)
-        except StopIteration:
-            derived = None
+        derived = next_step(steps, outcomes)
     has_next_step = derived is not None and "LookOn" not in derived
     return prefix if prefix and (prefix.lacks_task or has_next_step) else None
 

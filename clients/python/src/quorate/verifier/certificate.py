@@ -7,21 +7,25 @@ from dataclasses import dataclass
 from mmap import mmap
 from typing import Any, NamedTuple
 
+from .accepted import Accepted
 from .bounds import describe_bounds
 from .digests import derive, in_bundle, root_of
 from .encoding import decode, demand, encode
 from .expressions import plan_lines
+from .findings import describe_findings
 from .key_changes import describe_signer, retired_keys
 from .line_stages import LINE_STAGES_MAX, WaitingLines, step_tasks
 from .policy import as_run_today, lead_of, policy_of
 from .programs import inputs_of
+from .reports import UNCHECKED_TEXT, carried_certificate
 from .scans import TASKS_MAX
 from .screening import addressee_of
 from .search import Outcome, Search, Stage, stage_tasks
 from .signatures import signed
 from .superfluous import continues, ends_search
 from .tasks import KNOWN_FORMULAS, searching_claim, tasks_of, ways_of
-from .values import Accepted, compare
+from .values import compare
+from .wording import visible
 
 NO_OUTCOME = 0xFFFFFFFF
 STAGES_MAX = 128
@@ -505,13 +509,26 @@ def key_of(key: str | bytes) -> bytes:
     return bytes.fromhex(text)
 
 
-def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable[str | bytes] = ()) -> str:
-    """Check a certificate; say what it shows, or raise a `Fault`.
+def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable[str | bytes] = (), *, answers: bool = False) -> str:
+    """Check a certificate, or the one that a report carries; say what it shows, or raise a `Fault`.
 
     `value` is the content of a file, which must be the accepted value. `trust` has keys of workers or of the coordinator. If it has any
     but the coordinator's key and its predecessors, these workers alone must make up the quorum of each accepted task.
+
+    The result is one line. For a report, or with `answers`, further lines give the job's questions and answers.
     """
     trusted = set(map(key_of, [trust] if isinstance(trust, str | bytes) else trust))
+    carried = carried_certificate(data)
+    if carried is None:
+        lines = _verified(data, value, trusted, with_answers=answers)
+    else:
+        verdict, *findings = _verified(carried, value, trusted, with_answers=True)
+        lines = [f"the certificate in the report holds: {verdict}", UNCHECKED_TEXT, *findings]
+    return "\n".join(map(visible, lines))
+
+
+def _verified(data: bytes, value: str | bytes | mmap | None, trusted: set[bytes], *, with_answers: bool) -> list[str]:
+    """Check a certificate. Return the verdict, and then the lines of its questions and answers."""
     source = Input(data)
     demand(source.take(8) == b"QUORCERT", "this is no certificate")
     version = source.number()
@@ -555,21 +572,23 @@ def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable
     demand(source.at == len(data), "bytes trail the signature")
     drops = check_drops(job, held)
     stages = check_stages(job, held)
-    unchecked = "the answers are not derived from the outcomes; " if job.has_expressions else ""
+    unchecked = "the answers are not derived from the outcomes; " if job.has_expressions and not with_answers else ""
     if job.kind == "screening":
         unchecked = "each report is signed by its own worker, who may lie; the units' verdicts are not derived; "
+    digests_accepted = {index: verdict.accepted for index, verdict in job.decided.items() if verdict.accepted is not None}
+    accepted = Accepted(job.kind, job.table, file, job.lines, job.tasks, job.stages, digests_accepted, held, job.dropped, job.state)
     compared = ""
     if value is not None:
-        digests_accepted = {index: verdict.accepted for index, verdict in job.decided.items() if verdict.accepted is not None}
         content = value.encode(errors="surrogateescape") if isinstance(value, str) else value
-        compared = compare(content, Accepted(job.kind, job.table, job.tasks, digests_accepted, held)) + "; "
+        compared = compare(content, accepted) + "; "
         unchecked = ""
     if job.trusted_workers:
         compared += "trusted workers carry every accepted task; "
     bounds = describe_bounds(job.lines, job.stages, held) if job.lines else ""
     ending = f"ended {job.state}" if job.state else "still running"
-    return (
+    verdict = (
         f"{bounds}job {job.name} ({job.id.hex()}): {job.accepted} of {len(job.tasks)} tasks "
         f"accepted, {len(held)} outcomes here, {drops}{stages}{ending}; "
         f"{unchecked}{compared}{describe_signer(coordinator, retired, trusted)}"
     )
+    return [verdict, *describe_findings(accepted)] if with_answers else [verdict]

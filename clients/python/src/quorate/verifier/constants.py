@@ -102,21 +102,23 @@ class Class(IntEnum):
 def is_integer(body: Term, header: list[Variable], constants: list[Term], known: list[Folded]) -> bool:
     """Say whether the body of a reducer is an integer by its form. `known` has the values of the `constants`."""
     slots: list[Class] = []
-
-    def bounded(term: Term, slots: list[Class]) -> Class:
-        if term.steps[-1].name in ("floor", "ceil"):
-            return Class.INTEGER
-        return _class_of(term, slots) if term.size <= _STEPS_MAX else Class.REAL
-
     for constant, value in zip(constants, known, strict=True):
         if isinstance(value, Unknown):
-            slots.append(bounded(constant, slots))
+            slots.append(bounded_class(constant, slots))
         else:
             slots.append(Class.NATURAL if value >= 0 else Class.INTEGER)
-    return bounded(body, _with_variables(header, slots, bounded)) != Class.REAL
+    return bounded_class(body, with_variables(header, slots, bounded_class)) != Class.REAL
 
 
-def _with_variables(header: list[Variable], slots: list[Class], class_of: Callable[[Term, list[Class]], Class]) -> list[Class]:
+def bounded_class(term: Term, slots: list[Class]) -> Class:
+    """Return the set of a term whose variables are in the sets `slots`. A long term is taken to be real."""
+    if term.steps[-1].name in ("floor", "ceil"):
+        return Class.INTEGER
+    return _class_of(term, slots) if term.size <= _STEPS_MAX else Class.REAL
+
+
+def with_variables(header: list[Variable], slots: list[Class], class_of: Callable[[Term, list[Class]], Class]) -> list[Class]:
+    """Append the sets of a header's variables."""
     for variable in header:
         if variable.first is not None:
             own = min(class_of(variable.first, slots), Class.INTEGER)
@@ -172,7 +174,7 @@ def _class_of_leaf(step: Step, slots: list[Class]) -> Class:
         case ("if", branches):
             return max(_class_of(branch, slots) for branch in branches)
         case ("reducer", Reducer(name, header, body)):
-            inner = _with_variables(header, slots, _class_of)
+            inner = with_variables(header, slots, _class_of)
             return inner[len(slots)] if name == "first" else _class_of(body, inner)
         case ("iterate", (start, following)):
             return max(Class.INTEGER, _class_of(start, slots), _class_of(following, [*slots, Class.INTEGER]))

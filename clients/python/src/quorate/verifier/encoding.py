@@ -7,6 +7,15 @@ class Fault(Exception):
     """Why the certificate is not accepted."""
 
 
+class NotCompared(Fault):
+    """This verifier cannot derive the value, so it says neither that the file is right nor that it is wrong."""
+
+    def __init__(self, what: str) -> None:
+        """Name what cannot be derived."""
+        super().__init__(f"this verifier does not derive {what}; compare the value with `coordinator verify --value`")
+        self.what = what
+
+
 def demand(condition: object, reason: str) -> None:
     """Refuse the certificate unless the condition holds."""
     if not condition:

@@ -13,6 +13,7 @@ from .scans import Keys, scan_of, scan_tasks
 from .series import Task
 from .tokens import require
 
+_SCANS_SINCE = 4
 _TASK_TEXT_BYTES = 48 * 1024
 _LINE_BYTES_MAX = (4 << 20) - 1024
 _FILE_BYTES_MAX = 256 << 20
@@ -32,12 +33,19 @@ class Lines:
     """The tasks before any stage, in order."""
     texts: list[str]
     """Each expression, with its definitions."""
+    written: list[str]
+    """Each expression without them."""
     requesting: dict[int, list[tuple[int, int]]]
     """By task, the place in that batch and the number in the job of each line that may request a scan."""
     looking: list[LookingLine]
     """The lines with tasks of their own that look on if they are refused."""
     scanning: dict[int, range]
-    """The tasks of each line that is cut into scans from its text."""
+    """The tasks of each line that is cut from its text: into scans, or before version 4 into ranges."""
+
+    @property
+    def has_scans(self) -> bool:
+        """Whether the lines with tasks of their own are scans, and not ranges."""
+        return self.keys.answers >= _SCANS_SINCE
 
     @property
     def may_grow(self) -> bool:
@@ -51,7 +59,7 @@ class Lines:
 
 def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) -> Lines:
     """Make the tasks."""
-    has_scans = answers >= [4]
+    has_scans = answers >= [_SCANS_SINCE]
     _check_keys(table, _KEYS_MAX | _SCAN_KEYS_MAX if has_scans else _KEYS_MAX)
     version = answers[0] if answers else 1
     dialect = Dialect(min(version, Dialect.JOB_NAMES)) if version >= Dialect.SEARCHES else Dialect.FORMS
@@ -60,6 +68,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
     definitions = Definitions(_FILE_BYTES_MAX if "file" in table else _JOB_BYTES_MAX, dialect)
     tasks: list[Task] = []
     texts: list[str] = []
+    written: list[str] = []
     requesting: dict[int, list[tuple[int, int]]] = {}
     looking: list[LookingLine] = []
     scanning: dict[int, range] = {}
@@ -72,6 +81,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
         size = len(text.encode())
         require(size <= _LINE_BYTES_MAX)
         texts.append(text)
+        written.append(line)
         may_request = dialect >= Dialect.SEARCHES and has_header(text)
         try:
             own = _scan_tasks(text, keys, len(tasks)) if has_scans else range_tasks(text, keys.agree_digits, len(tasks))
@@ -104,7 +114,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
         fields.extend(answers)
         if kind == "Expressions" and keys.work != 1:
             fields.append(keys.work)
-    return Lines(keys, tasks, texts, requesting, looking, scanning if has_scans else {})
+    return Lines(keys, tasks, texts, written, requesting, looking, scanning)
 
 
 def _check_keys(table: dict[str, Any], limits: dict[str, int]) -> None:

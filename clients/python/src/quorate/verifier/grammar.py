@@ -1,4 +1,4 @@
-"""Reads a statement, as far as its tasks depend on it."""
+"""Reads a statement, as far as its tasks and its answer depend on it."""
 
 from __future__ import annotations
 
@@ -95,11 +95,23 @@ class Step(NamedTuple):
     name: str
     operands: int = 0
     detail: Any = None
+    parts: tuple[Term, ...] = ()
+    """The expressions within a form, in the order in which their headers are numbered. A limit has only its bounds."""
+
+
+class Logic(NamedTuple):
+    """The detail of a step `truth`."""
+
+    name: str
+    """`and`, `or`, `not`, `equivalence` for a comparison of truths, or `chain` for comparisons of numbers."""
+    operands: list[Term]
+    signs: list[str]
+    """The comparisons between the operands of a chain."""
 
 
 @dataclass
 class Term:
-    """An expression. Its steps mean something only if it is a number."""
+    """An expression. A truth is one step, except for a test such as `is_prime`, which follows its arguments."""
 
     steps: list[Step]
     size: int
@@ -133,6 +145,9 @@ class Variable(NamedTuple):
     """The values, if they are written out in brackets."""
     is_carried: bool = False
     """Whether it belongs to a `with`."""
+    parts: tuple[Term, ...] = ()
+    """Its bounds, or the terms of its list. The first variable of a `with` has all terms of the `with`."""
+    filter: Term | None = None
 
 
 class Reducer(NamedTuple):
@@ -328,21 +343,25 @@ class Parser:
             name = self._distinct_name(mark)
             require(self.tokens.takes_word("in"))
             variable, values_size = self._values(name, may_be_open=may_be_open and not variables)
-            variables.append(variable)
             size += values_size
             self._bind(name)
             if self.tokens.takes_word("if"):
                 require(not self._is_basic)
                 self._enter()
-                size += self._truth().size
+                condition = self._truth()
+                variable = variable._replace(filter=condition)
+                size += condition.size
                 self._depth -= 1
+            variables.append(variable)
             if not self.tokens.takes(","):
                 break
             require(not self._is_basic)
             self._enter()
         if self._has_searches and self.tokens.takes_word("with"):
-            size += self._recurrence(mark)
-            variables += (Variable(name, is_carried=True) for name, _ in self._scope[mark + len(variables) :])
+            terms = self._recurrence(mark)
+            size += sum(term.size for term in terms)
+            first, *others = (Variable(name, is_carried=True) for name, _ in self._scope[mark + len(variables) :])
+            variables += [first._replace(parts=tuple(terms)), *others]
         require(self.tokens.takes(":"))
         return variables, size
 
@@ -355,22 +374,22 @@ class Parser:
             items = self._numbers()
             require(tokens.takes("]"))
             self._depth -= 1
-            return Variable(name, items=tuple(items)), sum(item.size for item in items)
+            return Variable(name, items=tuple(items), parts=tuple(items)), sum(item.size for item in items)
         if self._has_searches and word in _LISTS and self._meaning(word) is None:
             tokens.takes(word)
             self._open()
             items = self._arguments()
             require(len(items) in _LISTS[word])
             # A base that is left out counts as a step.
-            return Variable(name), sum(item.size for item in items) + max(_LISTS[word]) - len(items)
+            return Variable(name, parts=tuple(items)), sum(item.size for item in items) + max(_LISTS[word]) - len(items)
         first = self._number()
         includes_end = tokens.takes("..=")
         require(includes_end or tokens.takes(".."))
         if self._has_searches and self._sees_open_end():
             require(may_be_open and not includes_end)
-            return Variable(name, first), first.size
+            return Variable(name, first, parts=(first,)), first.size
         end = self._number()
-        return Variable(name, first, end, includes_end), first.size + end.size
+        return Variable(name, first, end, includes_end, parts=(first, end)), first.size + end.size
 
     def _sees_open_end(self) -> bool:
         """Say whether the header goes on without a bound. `if` and `with` may also begin one."""
@@ -379,8 +398,8 @@ class Parser:
             return not (word == "if" and self.tokens.sees_several_arguments()) and self._meaning(word) is None
         return self.tokens.sees(":") or self.tokens.sees(",")
 
-    def _recurrence(self, mark: int) -> int:
-        """Read what follows `with`, bind its variables, and return the size of its terms."""
+    def _recurrence(self, mark: int) -> list[Term]:
+        """Read what follows `with`, bind its variables, and return its terms."""
         self._enter()
         earlier = len(self._scope)
         is_tuple = self.tokens.takes("(")
@@ -395,9 +414,9 @@ class Parser:
         starts = self._tuple(count)
         self._scope += hidden
         require(self.tokens.takes_word("then"))
-        size = sum(term.size for term in starts + self._tuple(count))
+        following = self._tuple(count)
         self._depth -= 1
-        return size
+        return starts + following
 
     def _tuple(self, count: int) -> list[Term]:
         if count == 1:
@@ -437,8 +456,8 @@ class Parser:
             elif binding > _COMPARISON:
                 left = self._applied(sign, [left, self._expression(binding + 1)])
             elif binding < _COMPARISON:
-                size = self._truth(binding + 1).size + _typed(left, is_truth=True).size
-                left = Term([Step("truth")], size, is_truth=True)
+                right = self._truth(binding + 1)
+                left = _connected(sign, _typed(left, is_truth=True), right)
             else:
                 left_side = Side(left, tokens.text[start:middle].strip(BLANKS), self.reducers(reached))
                 reached = len(self._reached)
@@ -453,10 +472,13 @@ class Parser:
         if self._has_searches and sign in ("==", "!=") and left.is_truth and right.is_truth:
             if left.is_chain or left.is_equivalence:
                 raise Unanswerable
-            return Term([Step("truth")], size + (sign == "!="), is_truth=True, is_equivalence=True)
+            return Term(_logic_steps("equivalence", [left, right]), size + (sign == "!="), is_truth=True, is_equivalence=True)
         _typed(right, is_truth=False)
         _typed(left, is_truth=left.is_chain)
-        return Term([Step("truth")], size, is_truth=True, is_chain=True, sides=None if left.is_truth else (left_side, right_side))
+        steps = left.steps if left.is_chain else _logic_steps("chain", [left])
+        steps[0].detail.operands.append(right)
+        steps[0].detail.signs.append(sign)
+        return Term(steps, size, is_truth=True, is_chain=True, sides=None if left.is_truth else (left_side, right_side))
 
     def _power(self, base: Term, exponent: Term) -> Term:
         is_sign = self._has_searches and base.steps == [Step("number", detail=Literal(1, 0)), Step("negate", 1)]
@@ -485,7 +507,8 @@ class Parser:
             term = self._applied("negate", [self._expression(70)])
         elif tokens.takes_word("not"):
             self._enter()
-            term = Term([Step("truth")], self._truth(30).size + 1, is_truth=True)
+            negated = self._truth(30)
+            term = Term(_logic_steps("not", [negated]), negated.size + 1, is_truth=True)
         else:
             return self._job_name() or self._named(tokens.name())
         self._depth -= 1
@@ -591,9 +614,9 @@ class Parser:
         self._close()
         self._depth = depth
         del self._scope[mark:]
-        term = _form("reducer", Reducer(name, header, body, self.reducers(reached)), [body], is_truth=name in ("exists", "all"))
-        term.size += header_size
-        return term
+        parts = (*header_parts(header, has_guards=self._has_searches), body)
+        step = Step("reducer", detail=Reducer(name, header, body, self.reducers(reached)), parts=parts)
+        return Term([step], 1 + header_size + body.size, is_truth=name in ("exists", "all"))
 
     def _of_analysis(self, name: str) -> Term | None:
         """Read what follows `name`, if it is the imaginary unit or begins a form of analysis."""
@@ -637,6 +660,7 @@ class Parser:
             require(not includes_end)
         else:
             parts.append(self._number())
+        bounds = tuple(parts)
         self._bind(variable)
         reached = len(self._reached)
         if tokens.takes_word("if"):
@@ -649,7 +673,7 @@ class Parser:
         self._depth = depth
         self._scope.pop()
         del self._reached[reached:]
-        return _form("limit", None, parts, is_truth=False)
+        return Term([Step("limit", parts=bounds)], 1 + sum(part.size for part in parts))
 
     def _hypergeometric(self) -> Term:
         self._open()
@@ -684,8 +708,30 @@ class Parser:
         return _form(name, (start, following), [start, condition, following], is_truth=False)
 
 
+def header_parts(header: list[Variable], *, has_guards: bool) -> list[Term]:
+    """List the expressions within a header. Without guards, as before version 7, the filters are evaluated last."""
+    if has_guards:
+        return [part for variable in header for part in (*variable.parts, variable.filter) if part]
+    filters = [variable.filter for variable in header if variable.filter]
+    if any(variable.filter for variable in header[:-1]):
+        filters = [_form("filter", None, [condition], is_truth=True) for condition in filters]
+    return [part for variable in header for part in variable.parts] + filters
+
+
 def _form(name: str, detail: object, parts: list[Term], *, is_truth: bool) -> Term:
-    return Term([Step(name, detail=detail)], 1 + sum(part.size for part in parts), is_truth)
+    return Term([Step(name, detail=detail, parts=tuple(parts))], 1 + sum(part.size for part in parts), is_truth)
+
+
+def _logic_steps(name: str, operands: list[Term]) -> list[Step]:
+    return [Step("truth", detail=Logic(name, operands, []))]
+
+
+def _connected(connective: str, left: Term, right: Term) -> Term:
+    """Join two truths. A run of one connective stays flat, however long it is."""
+    detail = left.steps[-1].detail
+    steps = left.steps if isinstance(detail, Logic) and detail.name == connective else _logic_steps(connective, [left])
+    steps[0].detail.operands.append(right)
+    return Term(steps, left.size + right.size, is_truth=True)
 
 
 def _typed(term: Term, *, is_truth: bool) -> Term:

@@ -23,9 +23,9 @@ LOOKING_ON_SINCE = 9
 _FAR_ENDS_SINCE = 9
 _STAGE_BYTES_MAX = 1 << 20
 _STAGE_TASKS_MAX = 1 << 20
-_STEP_BYTES_MAX = 2 << 20
-_REQUESTS_MAX = 64
-_POSITIONS_MAX = 1 << 60
+STEP_BYTES_MAX = 2 << 20
+REQUESTS_MAX = 64
+POSITIONS_MAX = 1 << 60
 _SEARCH_POSITIONS_MAX = 1 << 64
 _TASK_UNITS = 1 << 30
 _FIRST_SEARCH_UNITS = 1 << 24
@@ -77,6 +77,11 @@ class Request(NamedTuple):
     def positions(self) -> int:
         """The number of positions of its box."""
         return math.prod(side.stop - side.start for side in self.box)
+
+    @property
+    def is_too_long(self) -> bool:
+        """Whether it is refused, because it has too many positions and needs them all."""
+        return self.positions > POSITIONS_MAX and not self.may_end_early
 
     @property
     def may_end_early(self) -> bool:
@@ -151,6 +156,30 @@ def task_count(action: Action) -> int:
     return (span.last - span.first) // span.length + 1
 
 
+def is_too_long(line: int, action: Action) -> bool:
+    """Say whether a step has so many bytes that its line is refused instead."""
+    return len(encode([line, action])) > STEP_BYTES_MAX
+
+
+def steps_by_line(stages: list[tuple[int, Any]]) -> dict[int, list[tuple[Action, range]]]:
+    """Return the recorded steps of each line, each with its tasks. Each of `stages` follows the number of its first task."""
+    steps: dict[int, list[tuple[Action, range]]] = {}
+    for first_task, stage in stages:
+        tasks = range(first_task)
+        for line, action in stage["Lines"]:
+            tasks = range(tasks.stop, tasks.stop + task_count(action))
+            steps.setdefault(line, []).append((action, tasks))
+    return steps
+
+
+def next_step(steps: Steps, outcomes: list[Outcome] | None) -> Action | None:
+    """Give a line the outcomes of its last step, or None at first. Return its next step, if it has one."""
+    try:
+        return next(steps) if outcomes is None else steps.send(outcomes)
+    except StopIteration:
+        return None
+
+
 class WaitingLines:
     """The lines that have requested a scan or look on after a refusal, and have no answer yet."""
 
@@ -190,7 +219,7 @@ class WaitingLines:
         for line in self._looking:
             scanned = ((outcomes[index] or {}).get("Scan") for index in line.tasks)
             ends = (Block(*blocks[-1]).end for blocks in scanned if blocks)
-            self._lines[line.number] = _look_on_steps(None, line.sides, next(filter(None, ends), None))
+            self._lines[line.number] = look_on_steps(None, line.sides, next(filter(None, ends), None))
             self._advance(line.number, None)
         self._actions = dict(sorted(self._actions.items()))
 
@@ -207,12 +236,8 @@ class WaitingLines:
         return {"Lines": steps} if steps else None
 
     def _advance(self, line: int, outcomes: list[Outcome] | None) -> None:
-        steps = self._lines[line]
-        try:
-            action = next(steps) if outcomes is None else steps.send(outcomes)
-        except StopIteration:
-            action = None
-        if action is None or len(encode([line, action])) > _STEP_BYTES_MAX:
+        action = next_step(self._lines[line], outcomes)
+        if action is None or is_too_long(line, action):
             self._actions.pop(line, None)
         else:
             self._actions[line] = action
@@ -222,10 +247,10 @@ def line_steps(first_request: list[Any], text: str, keys: Keys) -> Steps:
     """Yield the steps of a line that has requested a scan."""
     request = Request(*first_request)
     known: list[Any] = []
-    while len(known) < _REQUESTS_MAX:
+    while len(known) < REQUESTS_MAX:
         blocks = yield from _scan_steps(request, keys)
         if blocks and request.form == "for" and keys.answers >= LOOKING_ON_SINCE and has_end(text, keys.dialect):
-            yield from _look_on_steps(list(request), request.box, blocks[-1].end)
+            yield from look_on_steps(list(request), request.box, blocks[-1].end)
         if blocks is None or request.header is None:
             break
         known = [*known, known_scan(list(request), request.form, blocks, keys.agree_digits)]
@@ -237,7 +262,7 @@ def line_steps(first_request: list[Any], text: str, keys: Keys) -> Steps:
     return None
 
 
-def _look_on_steps(request: list[Any] | None, sides: list[range], end: dict[str, Any] | None) -> Steps:
+def look_on_steps(request: list[Any] | None, sides: list[range], end: dict[str, Any] | None) -> Steps:
     """Yield the step that follows the end of a `for`, if that is the refusal of a point."""
     match end:
         case {"Refused": [[_, *_] as point, _]}:
@@ -251,8 +276,7 @@ def _look_on_steps(request: list[Any] | None, sides: list[range], end: dict[str,
 
 def _scan_steps(request: Request, keys: Keys) -> Steps:
     """Yield the steps of one scan. Return the blocks of its points, or None if they give no result."""
-    positions = request.positions
-    if positions > _POSITIONS_MAX and not request.may_end_early:
+    if request.is_too_long:
         return None
     blocks: list[Block] = []
     carried: list[Any] = []
@@ -285,12 +309,18 @@ def _scan_steps(request: Request, keys: Keys) -> Steps:
             carried = blocks[-1].carried
             del parts[:count], starts[:count]
         first = stretch.last + 1
-    return blocks if first == positions and not request.is_open else None
+    return blocks if first == request.positions and not request.is_open else None
 
 
 def _scanned_positions(request: Request, keys: Keys) -> int:
     """Count the positions that are scanned at most."""
-    return min(request.positions, _SEARCH_POSITIONS_MAX if keys.answers >= _FAR_ENDS_SINCE else _POSITIONS_MAX)
+    return min(request.positions, _SEARCH_POSITIONS_MAX if keys.answers >= _FAR_ENDS_SINCE else POSITIONS_MAX)
+
+
+def positions_limit(request: Request, keys: Keys) -> int:
+    """Return the number that a refusal names if a scan has run out of positions."""
+    may_be_far = keys.answers >= _FAR_ENDS_SINCE and (request.may_end_early or request.form == "find")
+    return _scanned_positions(request, keys) if may_be_far else POSITIONS_MAX
 
 
 def _stretch(request: Request, first: int, keys: Keys) -> Span:
@@ -298,7 +328,7 @@ def _stretch(request: Request, first: int, keys: Keys) -> Span:
     units = max(request.position_units, 1)
     task_positions = -(-_TASK_UNITS // units)
     has_far_ends = keys.answers >= _FAR_ENDS_SINCE
-    is_endless = request.is_open or request.positions > (NEAR_POSITIONS_MAX if has_far_ends else _POSITIONS_MAX)
+    is_endless = request.is_open or request.positions > (NEAR_POSITIONS_MAX if has_far_ends else POSITIONS_MAX)
     growth = tasks_min = 1
     if request.may_end_early and request.form == "find":
         least = _FIRST_FIND_POSITIONS
@@ -311,10 +341,10 @@ def _stretch(request: Request, first: int, keys: Keys) -> Span:
     elif request.passes == "InOrder" or (request.may_end_early and request.passes == "RunningSums"):
         least = task_positions
     else:
-        least = _POSITIONS_MAX
+        least = POSITIONS_MAX
     lead_in = number_of(request.lead_in)
     counted = max(first - lead_in, 0)
-    length = min(lead_in + counted + max(least, growth * counted), _scanned_positions(request, keys), first + _POSITIONS_MAX) - first
+    length = min(lead_in + counted + max(least, growth * counted), _scanned_positions(request, keys), first + POSITIONS_MAX) - first
     if request.passes == "InOrder":
         length = min(length, TASK_POSITIONS_MAX)
         wanted = 1

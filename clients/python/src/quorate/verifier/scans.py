@@ -34,6 +34,7 @@ _SIEVED_FUNCTIONS = frozenset(
     ["is_prime", "next_prime", "previous_prime", "totient", "sigma", "divisor_count", "moebius", "omega", "big_omega"]
 )
 _CROWDED_JOB_TASKS = 1 << 20
+_MIRRORED = str.maketrans("<>", "><")
 
 
 class Keys(NamedTuple):
@@ -57,6 +58,10 @@ class Scan(NamedTuple):
     variables: list[str]
     roundings: tuple[str, ...] = ()
     """The statements for the floor and the ceiling of the value that it is compared with."""
+    comparison: str | None = None
+    """The sign of that comparison, with the reducer on the left."""
+    reducer_side: int | None = None
+    """0 if the reducer is written on the left of that comparison, and 1 if on the right."""
 
 
 def scan_of(text: str, dialect: Dialect) -> Scan | None:
@@ -81,13 +86,14 @@ def scan_of(text: str, dialect: Dialect) -> Scan | None:
     if body.sides is None:
         return _shared_reducer(body, head, known, has_searches=has_searches)
     left, right = body.sides
-    for reducer, value in ((left, right), (right, left)):
+    (sign,) = body.steps[0].detail.signs
+    for side, (reducer, value) in enumerate(((left, right), (right, left))):
         if (has_searches and value.reducers | head.reducers) or _reducer_of(reducer.term, "first"):
             continue
         if scan := _shared_reducer(reducer.term, head, known, has_searches=has_searches):
             name = "_" * (1 + max(map(len, re.findall("_*", value.text))))
             texts = (f"{head.definitions}sum({name} in 0..=0: {rounding}({value.text}))" for rounding in ("floor", "ceil"))
-            return scan._replace(roundings=tuple(texts))
+            return scan._replace(roundings=tuple(texts), comparison=sign.translate(_MIRRORED) if side else sign, reducer_side=side)
     return None
 
 
@@ -96,6 +102,15 @@ def is_whole_reducer(text: str, name: str, dialect: Dialect) -> bool:
     parser = Parser(text, {}, dialect)
     head = parser.head()
     return not head.search and not head.reducers and _reducer_of(parser.body(head), name) is not None
+
+
+def is_whole_statement(text: str, form: str, variables: list[str], dialect: Dialect) -> bool:
+    """Say whether a statement is a `for`, a `find` or a whole `count`, of this form and with these variables."""
+    parser = Parser(text, {}, dialect)
+    head = parser.head()
+    count = _reducer_of(parser.body(head), "count")
+    own_form, header = (count.name, count.header) if count else (head.search, head.header)
+    return own_form == form and [variable.name for variable in header if not variable.is_carried] == variables
 
 
 def has_end(text: str, dialect: Dialect) -> bool:

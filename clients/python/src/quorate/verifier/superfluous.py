@@ -22,6 +22,12 @@ def position(encoded: bytes) -> int:
     return int.from_bytes(encoded, "big")
 
 
+def positions_of(task: dict[str, Any]) -> range:
+    """Return the positions that a task scans."""
+    fields = task["Scan"]
+    return range(position(fields[FIRST]), position(fields[LAST]) + 1)
+
+
 def ends_search(outcome: Any) -> bool:
     """Whether the last block of a scan's outcome has an end."""
     match outcome:

@@ -27,6 +27,11 @@ class Block(NamedTuple):
         return int(self.extras[0][0])
 
     @property
+    def probable_listed(self) -> list[Any]:
+        """The first of the probable hits."""
+        return list(self.extras[0][1])
+
+    @property
     def carried(self) -> list[Any]:
         """The values that pass to the next position, or the sums of its terms."""
         return list(self.extras[2])
@@ -77,14 +82,19 @@ def added_sums(sums: list[Any], block: Block) -> list[Any]:
     return [added(*pair) for pair in zip(sums, block.carried, strict=True)] if sums else block.carried
 
 
+def integers_of(blocks: list[Block]) -> list[int]:
+    """Return the value of each block that has one."""
+    return [_integer(block.value) for block in blocks if block.value is not None]
+
+
 def known_scan(request: list[Any], form: str, blocks: list[Block], agree_digits: int) -> list[Any]:
     """Combine the blocks of a reducer. Only the last may have an end."""
     end = blocks[-1].end
-    integers = [_integer(block.value) for block in blocks if block.value is not None]
+    integers = integers_of(blocks)
     enclosures = [Enclosure.read(block.extras[1]) for block in blocks if block.extras[1] is not None]
     total = None
     if end is None and integers:
-        value = _integer_total(form, integers)
+        value = integer_total(form, integers, _PRODUCT_BITS_MAX)
         if value is None:
             end = {"Refused": [[], ["size", ["too-large-product", [str(_PRODUCT_BITS_MAX)]]]]}
         else:
@@ -94,29 +104,40 @@ def known_scan(request: list[Any], form: str, blocks: list[Block], agree_digits:
         total = enclosures[0]
         for later in enclosures[1:]:
             total = _combined(form, total, later, scale)
+    checksum = sum(block.checksum for block in blocks) % (1 << 64)
+    hits = sum(block.hits for block in blocks) % (1 << 64)
+    return [request, checksum, hits, total and total.written(), unsettled_of(blocks), end, coverage_of(blocks)]
+
+
+def coverage_of(blocks: list[Block]) -> int:
+    """Unite the coverage of the blocks."""
     coverage = 0
     for block in blocks:
         coverage |= block.coverage
-    checksum = sum(block.checksum for block in blocks) % (1 << 64)
-    hits = sum(block.hits for block in blocks) % (1 << 64)
-    return [request, checksum, hits, total and total.written(), _unsettled(blocks), end, coverage]
+    return coverage
 
 
-def _integer_total(form: str, values: list[int]) -> int | None:
-    """Return None if the total is too large."""
+def integer_total(form: str, values: list[int], product_bits_max: int) -> int | None:
+    """Combine the values of a reducer's blocks. Return None if a product is too large."""
     match form:
         case "product" if 0 in values:
             return 0
-        case "product" if sum(value.bit_length() - 1 for value in values) >= _PRODUCT_BITS_MAX:
+        case "product" if sum(value.bit_length() - 1 for value in values) >= product_bits_max:
             return None
         case "product":
-            product = math.prod(values)
-            return product if product.bit_length() <= _PRODUCT_BITS_MAX else None
+            product = _product(values)
+            return product if product.bit_length() <= product_bits_max else None
         case "min":
             return min(values)
         case "max":
             return max(values)
     return sum(values)
+
+
+def _product(values: list[int]) -> int:
+    """Multiply the halves, so that thousands of long factors do not take quadratic time."""
+    middle = len(values) // 2
+    return _product(values[:middle]) * _product(values[middle:]) if middle else math.prod(values)
 
 
 def _combined(form: str, earlier: Enclosure, later: Enclosure, scale: int) -> Enclosure:
@@ -144,7 +165,7 @@ def _maximum(earlier: Enclosure, later: Enclosure, scale: int) -> Enclosure:
     return Enclosure(low, high, scale, 0)
 
 
-def _unsettled(blocks: list[Block]) -> list[Any] | None:
+def unsettled_of(blocks: list[Block]) -> list[Any] | None:
     """Count the unsettled points, and name the first with the weakest reason."""
 
     def weakness(unsettled: list[Any]) -> tuple[int, int]:

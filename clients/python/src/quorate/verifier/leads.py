@@ -1,0 +1,124 @@
+"""Words an answer that proves nothing, so that it cannot mislead: only equations are said to agree.
+
+An outcome does not say which comparison or test of its statement is open. So the statement's form must show that each part that
+can be open is an equation or a test of a prime, and that the statement is true if all these parts are.
+"""
+
+import re
+from enum import Flag, auto
+from itertools import pairwise
+
+from .answers import PROBABLY_PRIME, Answer, Kind
+from .constants import Class, bounded_class, with_variables
+from .encoding import Fault
+from .grammar import Dialect, Logic, Parser, Reducer, Term, Unanswerable, Variable
+from .scans import scan_of
+
+_STEPS_MAX = 1 << 16
+"""Calls can make a statement exponentially long, so a longer one counts as having any open part."""
+_AGREES = re.compile(r"agrees to (\d+) digits")
+
+
+class _Open(Flag):
+    """The parts of a truth that may be neither proven nor disproven."""
+
+    NOTHING = 0
+    EQUATION = auto()
+    PRIME = auto()
+    FILTERING_PRIME = auto()
+    """A test of a prime in a filter."""
+    OTHER = auto()
+
+
+def led(answer: Answer, text: str, dialect: Dialect) -> Answer:
+    """Return the answer to the statement `text` as a reader should see it."""
+    if answer.kind == Kind.CLOSE:
+        parts = _open_parts(text, dialect)
+        if _Open.EQUATION in parts and _Open.OTHER not in parts:
+            return answer.noted("this is not a proof: the sides may differ in a later digit")
+        reason = _AGREES.sub(r"two sides share \1 digits and cannot be told apart", answer.text)
+        return answer._replace(kind=Kind.UNDECIDED, text=f"undecided: {reason}")
+    if answer.kind == Kind.PROBABLE:
+        detail = answer.text.removeprefix(PROBABLY_PRIME.text)
+        # A `find` or a `count` that lacks only proofs says itself which of its hits are probable.
+        if detail == answer.text or _open_parts(text, dialect) in (_Open.PRIME, _Open.PRIME | _Open.EQUATION):
+            return answer.noted("this is not a proof: a number has passed every quick test, but is not proven prime")
+        return answer._replace(kind=Kind.UNDECIDED, text=f"undecided: it depends on a number that is not proven prime{detail}")
+    return answer
+
+
+def _open_parts(text: str, dialect: Dialect) -> _Open:
+    try:
+        parser = Parser(text, {}, dialect)
+        head = parser.head()
+        body = parser.body(head)
+        scan = scan_of(text, dialect)
+    except (Fault, Unanswerable):
+        # Up to version 3 of answers, a statement may use names that this dialect reads otherwise.
+        return _Open.OTHER
+    size = body.size + sum(variable.filter.size for variable in head.header if variable.filter)
+    if head.search == "find" or not body.is_truth or size > _STEPS_MAX:
+        return _Open.OTHER
+    # A shared reducer that is compared with a value answers with the open conditions within it.
+    if scan and scan.comparison:
+        return _Open.OTHER
+    slots: list[Class] = []
+    for constant in head.constants:
+        slots.append(bounded_class(constant, slots))
+    return _of_all(head.header, body, slots)
+
+
+def _of_all(header: list[Variable], body: Term, slots: list[Class]) -> _Open:
+    """Return the open parts of a `for` or an `all`."""
+    parts = _Open.NOTHING
+    for variable in header:
+        slots = with_variables([variable], slots, bounded_class)
+        in_filter = _of_truth(variable.filter, slots) if variable.filter else _Open.NOTHING
+        parts |= _Open.FILTERING_PRIME if in_filter == _Open.PRIME else _unless_settled(in_filter)
+    return parts | _of_truth(body, slots)
+
+
+def _of_truth(truth: Term, slots: list[Class]) -> _Open:
+    step = truth.steps[-1]
+    match step.name, step.detail:
+        case ("truth", Logic("chain", sides, signs)):
+            return _of_chain(sides, signs, slots)
+        case ("truth", Logic("and", operands)):
+            return _of_each(operands, slots)
+        case ("truth", Logic(_, operands)):
+            return _unless_settled(_of_each(operands, slots))
+        case ("if", _):
+            return _unless_settled(_of_each(list(step.parts), slots))
+        case ("is_prime", _):
+            return _Open.PRIME
+        case ("is_square" | "is_power", _):
+            return _Open.NOTHING
+        case ("let", (value, body)):
+            return _of_truth(body, [*slots, bounded_class(value, slots)])
+        case ("call", (function, arguments)):
+            return _of_truth(function.body, slots[: function.captured] + [bounded_class(argument, slots) for argument in arguments])
+        case ("reducer", Reducer("all", header, body)):
+            return _of_all(header, body, slots)
+        case ("reducer", Reducer("exists", header, body)):
+            return _unless_settled(_of_all(header, body, slots))
+    return _Open.OTHER
+
+
+def _of_each(truths: list[Term], slots: list[Class]) -> _Open:
+    parts = _Open.NOTHING
+    for truth in truths:
+        parts |= _of_truth(truth, slots)
+    return parts
+
+
+def _of_chain(sides: list[Term], signs: list[str], slots: list[Class]) -> _Open:
+    """Integers are compared exactly. A condition within a side is settled, or else the side is refused."""
+    parts = _Open.NOTHING
+    for pair, sign in zip(pairwise(bounded_class(side, slots) for side in sides), signs, strict=True):
+        if Class.REAL in pair:
+            parts |= _Open.EQUATION if sign == "==" else _Open.OTHER
+    return parts
+
+
+def _unless_settled(parts: _Open) -> _Open:
+    return _Open.OTHER if parts else _Open.NOTHING
