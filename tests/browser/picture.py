@@ -1,29 +1,41 @@
-"""Takes the README's picture, docs/figures/page.png, of the cluster that `make page` starts.
+"""Takes the README's picture, docs/figures/page.png, of some answers on a cluster of three workers.
 
     QUORATE_PROGRAMS=target/release python3 tests/browser/picture.py
+    pngquant --force --ext .png docs/figures/page.png
 """
 
 from __future__ import annotations
 
-import tempfile
+from browser import Browser, says
+from cluster import ROOT, Cluster
+from test_asking import INTEGRAL
+from test_page import ENTER
 
-from browser import Browser
-from cluster import ROOT
-from test_demonstration import OPENED, start_demonstration
+QUESTIONS = (
+    "is_prime(2^127 - 1)",
+    "find n in 1..=10_000: sigma(n) == 2*n",
+    INTEGRAL,
+    "table(n in 1..=2000: totient(n))",
+)
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as folder, Browser() as browser:
-        script = start_demonstration(folder)
-        try:
-            browser.size(1440, 820)
-            browser.prefer("light")
-            browser.open(script.wait_for(OPENED))
-            shown = [".mark.corrected", ".mark.audit", ".mark.lost", ".strip .hit", "#jobs .replicas .gauge"]
-            browser.wait(f"{shown}.every((selector) => document.querySelector(selector))")
-            (ROOT / "docs" / "figures" / "page.png").write_bytes(browser.picture())
-        finally:
-            script.end()
+    with Cluster() as cluster, Browser() as browser:
+        for name in ("ada", "bea", "cai"):
+            cluster.worker(name)
+        browser.size(1366, 884)
+        browser.prefer("light")
+        browser.open(cluster.page)
+        browser.wait(says("#attention", "All is well"))
+        for question in QUESTIONS:
+            browser.run("document.querySelector('#question').select()")
+            browser.press(question + ENTER)
+            browser.wait(f"{says('#answer .asked', question)} && document.querySelector('#answer .vote')")
+        browser.click("#function-search")
+        browser.press("prime")
+        browser.run("document.activeElement.blur()")
+        browser.wait(says("#summary", "0 running"))
+        (ROOT / "docs" / "figures" / "page.png").write_bytes(browser.picture())
 
 
 if __name__ == "__main__":

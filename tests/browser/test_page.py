@@ -119,7 +119,7 @@ class Page(unittest.TestCase):
         self.open_with_workers()
         self.browser.wait(READY)
         self.ask("ln(3 - pi)")
-        self.browser.wait(says("#answer .sentence", "ln("))
+        self.browser.wait(says("#answer .sentence", "logarithm or power of a negative number"))
         self.assertIsNone(self.browser.run("return document.querySelector('#compute')"))
         self.ask("-10^3000 - pi")
         self.browser.wait(says("#answer .answer", "e3000"))

@@ -6,7 +6,7 @@ import { drawDownloads } from "./downloads.js";
 import { button, element, jobLink, withCode, workerLink } from "./elements.js";
 import { drawProgress, drawReading, failureOf, isOpen, leadOf } from "./entry.js";
 import { tableOf } from "./notebook.js";
-import { drawTable } from "./table.js";
+import { drawBFile, drawTable } from "./table.js";
 import { briefDuration, dissents, voter } from "./words.js";
 
 // A longer value is set in smaller type.
@@ -69,8 +69,9 @@ function drawDecimalsForm(constant, computeDigits) {
 
 // The ways in which an answer can be taken further.
 function drawOffers(entry, { askAgain, computeDigits }) {
-  const { conclusion, table } = entry.result;
-  if (entry.constant && conclusion.kind === "value") return [drawDecimalsForm(entry.constant, computeDigits)];
+  const { conclusion, answer, table } = entry.result;
+  const hasMoreDigits = conclusion.kind === "value" && /[…≈/]/.test(answer);
+  if (entry.constant && hasMoreDigits) return [drawDecimalsForm(entry.constant, computeDigits)];
   if (!conclusion.presumed || !conclusion.answers?.agrees || entry.digits || table) return [];
   const label = `Compare ${MORE_DIGITS.toLocaleString()} digits`;
   return [button({ id: "more-digits", class: "writes" }, label, () => askAgain({ ...entry, digits: MORE_DIGITS }))];
@@ -85,6 +86,7 @@ function drawResult(entry, actions) {
     ...result.table ? [drawTable(tableOf(entry), () => actions.askAgain(entry))] : [],
     drawVote(result),
     element("div", { class: "actions" },
+      ...result.table ? drawBFile(tableOf(entry)) : [],
       ...drawDownloads(job),
       jobLink(job, "Open the job"),
       element("div", { class: "offers" }, ...drawOffers(entry, actions))),

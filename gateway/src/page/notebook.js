@@ -35,14 +35,18 @@ export const isRunningJob = ({ job, result, error }) => Boolean(job) && !result 
 export const watchNotebook = (listener, closed) => changes.addEventListener("change", listener, { signal: closed });
 export const announce = () => changes.dispatchEvent(new Event("change"));
 
+const areTexts = (values) => values.every((value) => typeof value === "string");
+const isEntry = ({ id, typed, expression, notes }) => areTexts([id, typed, expression, ...notes]);
+const isLine = ({ name, text }) => areTexts([name, text]);
+
 function load() {
   loadedName = storageName();
   notebook = { entries: [], definitions: [] };
   try {
     const stored = JSON.parse(localStorage.getItem(loadedName));
-    if (Array.isArray(stored?.entries) && Array.isArray(stored.definitions)) notebook = stored;
+    if (stored) notebook = { entries: stored.entries.filter(isEntry), definitions: stored.definitions.filter(isLine) };
   } catch {
-    // A browser may forbid storage. The next change then finds that it cannot be saved.
+    // The notebook is damaged, or the browser forbids storage. The next change finds out whether it can be saved.
   }
   announce();
 }

@@ -3,17 +3,21 @@
 import { save } from "./downloads.js";
 import { button, element, say } from "./elements.js";
 import { drawPlot } from "./plot.js";
-import { counted } from "./words.js";
+import { counted, cutShort } from "./words.js";
 
 const PAGE_ROWS = 100;
+// A real number that is cut off anyway is shown with this many characters. The b-file has all its digits.
+const REAL_CHARS_MAX = 18;
 
 function drawRow({ at, answer, lead, presumed, note }) {
   const isBad = /^(refused|false|undecided$)/.test(answer);
   const kind = isBad ? "bad" : lead && !presumed ? "unsure" : undefined;
   const remarks = [presumed && "no proof", note].filter(Boolean).join("; ");
+  const text = lead ?? (/^-?\d{1,9}\.\d+…(e-?\d+)?$/.test(answer) ? cutShort(answer, REAL_CHARS_MAX) : answer);
+  const small = remarks ? [element("small", { class: "quiet" }, remarks)] : [];
   return element("tr", {},
     element("th", { scope: "row" }, at),
-    element("td", { class: kind }, lead ?? answer, ...remarks ? [element("small", { class: "quiet" }, remarks)] : []));
+    element("td", { class: kind, title: lead || text === answer ? undefined : answer }, text, ...small));
 }
 
 function drawRows({ variable, term, rows }) {
@@ -45,16 +49,13 @@ function drawRows({ variable, term, rows }) {
 // A b-file of the OEIS has a line for each value, with its index and a blank in front.
 const asBFile = (rows) => rows.map(({ at, answer, lead }) => `${at} ${lead ?? answer}\n`).join("");
 
-function drawWhole(table) {
+// A table has fewer `rows` than its `count` if the notebook could not keep them all.
+const isWhole = ({ rows, count }) => rows.length === count;
+
+// Returns the button that saves the table as a b-file in an array, which is empty unless the table is whole.
+export function drawBFile(table) {
   const download = () => save(asBFile(table.rows), "b-file.txt");
-  const isExact = ({ at, answer }) => /^-?\d+$/.test(at) && /^-?\d+$/.test(answer);
-  const others = table.rows.filter((row) => !isExact(row)).length;
-  const caveat = others ? `A b-file of the OEIS has only whole integers, unlike ${counted(others, "row")} here.` : "";
-  return element("div", {},
-    ...drawPlot(table),
-    element("p", { class: "actions" },
-      button({ id: "b-file", class: "download" }, "b-file", download),
-      element("small", { class: "quiet" }, caveat)));
+  return isWhole(table) ? [button({ id: "b-file", class: "download" }, "b-file", download)] : [];
 }
 
 function drawCut({ rows, count }, askAgain) {
@@ -63,7 +64,6 @@ function drawCut({ rows, count }, askAgain) {
     button({ class: "writes" }, "Ask again", askAgain));
 }
 
-// A table has fewer `rows` than its `count` if the notebook could not keep them all.
 export const drawTable = (table, askAgain) => element("div", { class: "values", "aria-live": "off" },
   drawRows(table),
-  table.rows.length < table.count ? drawCut(table, askAgain) : drawWhole(table));
+  isWhole(table) ? element("div", {}, ...drawPlot(table)) : drawCut(table, askAgain));
