@@ -76,4 +76,21 @@ class Verifier(unittest.TestCase):
         self.assertRaises(Fault, verify, certificate, value=value.rpartition("\t")[0] + "\n")
 
     def test_a_value_that_it_cannot_derive_does_not_pass(self):
-        self.assertRaises(NotCompared, verify, (VECTORS / "expressions-4.quorate").read_bytes(), value="true")
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "e.txt").write_text("2.7182818284")
+        (folder / "job.toml").write_text('name = "e"\nkind = "digits"\n[digits]\nconstant = "e"\nclaim = "e.txt"\n')
+        submit = [cluster.PROGRAMS / "coordinator", "submit", "job.toml", "--embedded", "--no-gpu", "--out", "out"]
+        subprocess.run(submit, cwd=folder, capture_output=True, check=True)
+        certificate = (folder / "out" / "certificate.quorate").read_bytes()
+        self.assertRaises(NotCompared, verify, certificate, value=(folder / "out" / "value.txt").read_bytes())
+        said = verify(certificate, answers=True)
+        self.assertIn("\nnot checked: this verifier does not derive the verdict on a file of digits", said)
+        self.assertNotIn("answer:", said)
+
+    def test_it_derives_the_ranges_and_scans_of_earlier_versions(self):
+        value = "true\t2 * 2 * 2 * 2 == 16\nfalse\t1 + 1 == 3\ntrue\tfor n in 1..=10: n <= 10\nundecided\t2 ^ 8\n"
+        for name in ("expressions.quorate", "expressions-4.quorate"):
+            certificate = (VECTORS / name).read_bytes()
+            self.assertNotIn("\n", verify(certificate))
+            self.assertIn("the file is the accepted value;", verify(certificate, value=value))
+            self.assertRaisesRegex(Fault, "is not the accepted value", verify, certificate, value="true")

@@ -7,15 +7,19 @@ can be open is an equation or a test of a prime, and that the statement is true 
 import re
 from enum import Flag, auto
 from itertools import pairwise
+from typing import NamedTuple
 
 from .answers import PROBABLY_PRIME, Answer, Kind
-from .constants import Class, bounded_class, with_variables
+from .constants import Class, Folded, Unknown, bounded_class, fold, with_variables
 from .encoding import Fault
-from .grammar import Dialect, Logic, Parser, Reducer, Term, Unanswerable, Variable
+from .grammar import Dialect, Logic, Parser, Reducer, Step, Term, Unanswerable, Variable
 from .scans import scan_of
 
 _STEPS_MAX = 1 << 16
 """Calls can make a statement exponentially long, so a longer one counts as having any open part."""
+_PROVEN_PRIME_MAX = 1 << 81
+"""A test of a prime is always settled up to this number."""
+_GROWING_STEPS = {"number", "variable", "+", "*", "^"}
 _AGREES = re.compile(r"agrees to (\d+) digits")
 
 
@@ -25,9 +29,14 @@ class _Open(Flag):
     NOTHING = 0
     EQUATION = auto()
     PRIME = auto()
-    FILTERING_PRIME = auto()
-    """A test of a prime in a filter."""
     OTHER = auto()
+
+
+class _Number(NamedTuple):
+    """What the form of a term says of its value."""
+
+    within: Class
+    magnitude_max: Folded
 
 
 def led(answer: Answer, text: str, dialect: Dialect) -> Answer:
@@ -62,41 +71,41 @@ def _open_parts(text: str, dialect: Dialect) -> _Open:
     # A shared reducer that is compared with a value answers with the open conditions within it.
     if scan and scan.comparison:
         return _Open.OTHER
-    slots: list[Class] = []
+    slots: list[_Number] = []
     for constant in head.constants:
-        slots.append(bounded_class(constant, slots))
+        slots.append(_number(constant, slots))
     return _of_all(head.header, body, slots)
 
 
-def _of_all(header: list[Variable], body: Term, slots: list[Class]) -> _Open:
+def _of_all(header: list[Variable], body: Term, slots: list[_Number]) -> _Open:
     """Return the open parts of a `for` or an `all`."""
     parts = _Open.NOTHING
     for variable in header:
-        slots = with_variables([variable], slots, bounded_class)
-        in_filter = _of_truth(variable.filter, slots) if variable.filter else _Open.NOTHING
-        parts |= _Open.FILTERING_PRIME if in_filter == _Open.PRIME else _unless_settled(in_filter)
+        slots = [*slots, _variable(variable, slots)]
+        if variable.filter:
+            parts |= _unless_settled(_of_truth(variable.filter, slots))
     return parts | _of_truth(body, slots)
 
 
-def _of_truth(truth: Term, slots: list[Class]) -> _Open:
+def _of_truth(truth: Term, slots: list[_Number]) -> _Open:
+    """A condition of an `if` or within a number needs no look: if it is open, the statement is refused."""
     step = truth.steps[-1]
     match step.name, step.detail:
         case ("truth", Logic("chain", sides, signs)):
             return _of_chain(sides, signs, slots)
-        case ("truth", Logic("and", operands)):
+        case ("truth", Logic("and", operands)) | ("if", operands):
             return _of_each(operands, slots)
         case ("truth", Logic(_, operands)):
             return _unless_settled(_of_each(operands, slots))
-        case ("if", _):
-            return _unless_settled(_of_each(list(step.parts), slots))
         case ("is_prime", _):
-            return _Open.PRIME
+            magnitude = _magnitude_max(truth.steps[:-1], slots)
+            return _Open.NOTHING if isinstance(magnitude, int) and magnitude <= _PROVEN_PRIME_MAX else _Open.PRIME
         case ("is_square" | "is_power", _):
             return _Open.NOTHING
         case ("let", (value, body)):
-            return _of_truth(body, [*slots, bounded_class(value, slots)])
+            return _of_truth(body, [*slots, _number(value, slots)])
         case ("call", (function, arguments)):
-            return _of_truth(function.body, slots[: function.captured] + [bounded_class(argument, slots) for argument in arguments])
+            return _of_truth(function.body, slots[: function.captured] + [_number(argument, slots) for argument in arguments])
         case ("reducer", Reducer("all", header, body)):
             return _of_all(header, body, slots)
         case ("reducer", Reducer("exists", header, body)):
@@ -104,17 +113,17 @@ def _of_truth(truth: Term, slots: list[Class]) -> _Open:
     return _Open.OTHER
 
 
-def _of_each(truths: list[Term], slots: list[Class]) -> _Open:
+def _of_each(truths: list[Term], slots: list[_Number]) -> _Open:
     parts = _Open.NOTHING
     for truth in truths:
         parts |= _of_truth(truth, slots)
     return parts
 
 
-def _of_chain(sides: list[Term], signs: list[str], slots: list[Class]) -> _Open:
-    """Integers are compared exactly. A condition within a side is settled, or else the side is refused."""
+def _of_chain(sides: list[Term], signs: list[str], slots: list[_Number]) -> _Open:
+    """Integers are compared exactly, so only other comparisons can be open."""
     parts = _Open.NOTHING
-    for pair, sign in zip(pairwise(bounded_class(side, slots) for side in sides), signs, strict=True):
+    for pair, sign in zip(pairwise(_number(side, slots).within for side in sides), signs, strict=True):
         if Class.REAL in pair:
             parts |= _Open.EQUATION if sign == "==" else _Open.OTHER
     return parts
@@ -122,3 +131,22 @@ def _of_chain(sides: list[Term], signs: list[str], slots: list[Class]) -> _Open:
 
 def _unless_settled(parts: _Open) -> _Open:
     return _Open.OTHER if parts else _Open.NOTHING
+
+
+def _number(term: Term, slots: list[_Number]) -> _Number:
+    return _Number(bounded_class(term, [slot.within for slot in slots]), _magnitude_max(term.steps, slots))
+
+
+def _variable(variable: Variable, slots: list[_Number]) -> _Number:
+    within = with_variables([variable], [slot.within for slot in slots], bounded_class)[-1]
+    ends = [_magnitude_max(part.steps, slots) for part in variable.parts] if variable.end or variable.items else []
+    known = [end for end in ends if isinstance(end, int)]
+    return _Number(within, max(known) if ends and known == ends else Unknown.NOT_CONSTANT)
+
+
+def _magnitude_max(steps: list[Step], slots: list[_Number]) -> Folded:
+    """Bound a term of sums, products and powers, by evaluating it without signs at the bounds of its variables."""
+    unsigned = [step._replace(name="+") if step.name == "-" else step for step in steps if step.name != "negate"]
+    if any(step.name not in _GROWING_STEPS for step in unsigned):
+        return Unknown.NOT_CONSTANT
+    return fold(Term(unsigned, len(unsigned)), [slot.magnitude_max for slot in slots])

@@ -6,6 +6,7 @@ from base64 import b64decode, b64encode
 from .encoding import Fault, demand
 
 UNCHECKED_TEXT = "the visible text of the report was not checked; compare it with the following, which comes from the certificate alone"
+_MAGIC = b"QUORCERT"
 _MARK = b'href="data:application/x-quorate-certificate;base64,'
 _GENERATOR = b'<meta name="generator" content="Quorate">'
 _WHITE_SPACE = b" \t\n\f\r"
@@ -22,7 +23,7 @@ class NoCertificate(Fault):
 
 def carried_certificate(data: bytes) -> bytes | None:
     """Return the certificate in a report, or None if the file is no report."""
-    if data.startswith(b"QUORCERT"):
+    if data[: len(_MAGIC)] == _MAGIC:
         return None
     _, mark, rest = data.partition(_MARK)
     if not mark:
