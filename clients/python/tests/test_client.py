@@ -20,7 +20,7 @@ ANSWERS = [
     {"expression": "7 * 6", "answer": "42"},
 ]
 LN2 = "0.69314718055994530941"
-FILES = ["ballots.json", "certificate.quorate", "report.json", "value.txt"]
+FILES = ["ballots.json", "certificate.quorate", "report.html", "report.json", "value.txt"]
 
 
 class Client(unittest.TestCase):

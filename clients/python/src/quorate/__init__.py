@@ -7,9 +7,11 @@ Each answer was signed by a majority of the cluster's workers. `Result.save` wri
 Where the gateway cannot be reached, there is an `OSError`.
 """
 
+from ._answers.answer import Answer, Answers
 from ._asyncio import AsyncCluster, AsyncJob, AsyncResult
 from ._blocking import Cluster, Job, Result
 from ._errors import (
+    AnswerError,
     CallError,
     CannotSendError,
     LockLostError,
@@ -22,13 +24,18 @@ from ._participation.locks import AsyncLock, Lock
 from ._participation.participants import AsyncParticipant, Participant
 from ._participation.prefix import Keys, OwnershipChange, RefusedWrite, SharedState
 from ._progress import Search
+from ._questions import AsyncReply, Reply
 from ._rules import Change, Deletion, Snapshot, Value
 
 __all__ = [
+    "Answer",
+    "AnswerError",
+    "Answers",
     "AsyncCluster",
     "AsyncJob",
     "AsyncLock",
     "AsyncParticipant",
+    "AsyncReply",
     "AsyncResult",
     "CallError",
     "CannotSendError",
@@ -47,6 +54,7 @@ __all__ = [
     "Participant",
     "QuorateError",
     "RefusedWrite",
+    "Reply",
     "Result",
     "Run",
     "Search",

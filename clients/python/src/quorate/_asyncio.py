@@ -22,13 +22,16 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 from urllib.request import Request
 
+from ._answers.answer import Answers
 from ._calls import Calls, Options
 from ._expressions import Expression, SymbolValues
 from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
+from ._overview import ShownCluster, ShownJob
 from ._participation.locks import AsyncLock
 from ._participation.participants import AsyncParticipant
 from ._progress import Search
+from ._questions import AsyncReply
 from ._rules import (
     SILENCE_S,
     Answer,
@@ -37,8 +40,10 @@ from ._rules import (
     Gateway,
     Snapshot,
     Value,
+    checks_with,
 )
 from ._session import Session
+from ._tracebacks import short_tracebacks
 
 T = TypeVar("T")
 PIECE_BYTES = 1 << 16
@@ -126,6 +131,7 @@ async def _pieces(reader: asyncio.StreamReader, head: HTTPResponse) -> AsyncIter
         yield piece
 
 
+@short_tracebacks
 @dataclass(frozen=True, repr=False)
 class AsyncResult(Outcome):
     """What came out of a job."""
@@ -137,15 +143,20 @@ class AsyncResult(Outcome):
         return [run async for run in self.job._follower.runs()]
 
     async def save(self, folder: str | Path) -> Path:
-        """Writes value, report, ballots and certificate to a folder, and returns it.
+        """Writes value, reports, ballots and certificate to a folder, and returns it.
 
         For a function it adds the source, the inputs, the packages and the job file, and for a program its `outputs`.
         """
         return await self.job._follower.save(folder)
 
+    async def save_report(self, path: str | Path = "report.html") -> Path:
+        """Writes only the page that can be published, which carries the certificate, and returns its path."""
+        return await self.job._follower.save_report(path)
 
-@dataclass(frozen=True)
-class AsyncJob:
+
+@short_tracebacks
+@dataclass(frozen=True, repr=False)
+class AsyncJob(ShownJob):
     """A job of the cluster."""
 
     gateway: Gateway = field(repr=False)
@@ -194,7 +205,7 @@ class AsyncJob:
         with follower.explaining(asyncio.CancelledError):
             ending = await self._wait(Wait(follower, timeout, progress))
         follower.emit_warnings(ending)
-        return AsyncResult(ending.value, ending.report, self, ending.returned)
+        return AsyncResult(ending.value, ending.report, self, ending.returned, ending.presumed)
 
     async def _wait(self, wait: Wait) -> Ending:
         if wait.is_plain:
@@ -209,7 +220,7 @@ class AsyncJob:
         return task.result()
 
     async def file(self, name: str) -> bytes:
-        """One of its files: value.txt, report.json, ballots.json or certificate.quorate."""
+        """One of its files: value.txt, report.html, report.json, ballots.json or certificate.quorate."""
         return await self._follower.file(name)
 
     async def stop(self) -> None:
@@ -229,7 +240,8 @@ def _also_for_functions(submit_job: Callable[..., Coroutine[Any, Any, AsyncJob]]
     return submit
 
 
-class AsyncCluster:
+@short_tracebacks
+class AsyncCluster(ShownCluster):
     """A cluster, as for `Cluster`. Its methods are the same, to be awaited. The start of a local cluster blocks for a moment."""
 
     def __init__(self, address: str | None = None, key: str | None = None, *, workers: int | None = None, liar: bool = False) -> None:
@@ -275,9 +287,12 @@ class AsyncCluster:
         """The executor of `Cluster.executor`, for a loop's `run_in_executor`."""
         return self._session.executor(Options(**options))
 
-    async def check(self, expressions: Iterable[Expression], *, values: SymbolValues = None) -> list[dict[str, str]]:
-        """Has expressions checked: a dictionary with `expression` and `answer` for each, in their order."""
-        return (await (await self.submit(expressions=expressions, values=values)).result()).answers
+    async def check(self, expressions: Iterable[Expression], *, values: SymbolValues = None, hits: int | None = None) -> Answers:
+        """Has expressions checked: a dictionary with `expression` and `answer` for each, in their order.
+
+        Each is a value, as the answer of `ask` is. The list is false if a statement in it is. `hits` is the most hits that a `find` lists.
+        """
+        return (await (await self.submit(job=checks_with(hits), expressions=expressions, values=values)).result()).answers
 
     async def digits(
         self, constant: Expression, decimals: float, *, equals: Expression | None = None, values: SymbolValues = None, progress: bool | None = None
@@ -314,13 +329,15 @@ class AsyncCluster:
         """Finds an earlier job by its id, or the newest with this name."""
         return self._job(self._session.follow((await self._gateway.status(name))["job"]))
 
-    async def ask(self, expression: Expression, *, work: int | None = None, digits: int | None = None, values: SymbolValues = None) -> dict[str, Any]:
+    async def ask(self, expression: Expression, *, work: int | None = None, digits: int | None = None, values: SymbolValues = None) -> AsyncReply:
         """Answers an expression at once: a dictionary with `expression`, `answer`, `conclusion`, `ballots` and `worth`.
+
+        It also is a value, which `if`, `int`, `float`, `Fraction`, mpmath and SymPy take. A `find` has `hits`, and a table `rows`.
 
         `digits` is the number of significant digits to compare, by default 100. `work` multiplies the budgets. Here and in `check`,
         `submit` and `digits`, an expression is a text or an object of SymPy, whose free symbols get their numbers from `values`.
         """
-        return await self._gateway.ask(expression, work, digits, values)
+        return await self._session.ask(AsyncReply, expression, work, digits, values)
 
     async def propose(self, key: str, value: str, if_version: int | None = None) -> Value:
         """Writes an agreed value. With `if_version` the key must have that version, where 0 means no value.

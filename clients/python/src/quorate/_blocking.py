@@ -16,21 +16,26 @@ from functools import wraps
 from pathlib import Path
 from typing import Any, TypeVar
 
+from ._answers.answer import Answers
 from ._calls import Calls, Options
 from ._expressions import Expression, SymbolValues
 from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
+from ._overview import ShownCluster, ShownJob
 from ._participation.locks import Lock
 from ._participation.participants import Participant
 from ._progress import Search
+from ._questions import Reply
 from ._rules import (
     Change,
     Deletion,
     Gateway,
     Snapshot,
     Value,
+    checks_with,
 )
 from ._session import Session
+from ._tracebacks import short_tracebacks
 from ._waiting import BlockingConnection, complete, iterate
 
 T = TypeVar("T")
@@ -50,6 +55,7 @@ def _in_background(rule: Coroutine[Any, Any, T]) -> futures.Future[T]:
     return future
 
 
+@short_tracebacks
 @dataclass(frozen=True, repr=False)
 class Result(Outcome):
     """What came out of a job."""
@@ -61,15 +67,20 @@ class Result(Outcome):
         return list(iterate(self.job._follower.runs()))
 
     def save(self, folder: str | Path) -> Path:
-        """Writes value, report, ballots and certificate to a folder, and returns it.
+        """Writes value, reports, ballots and certificate to a folder, and returns it.
 
         For a function it adds the source, the inputs, the packages and the job file, and for a program its `outputs`.
         """
         return complete(self.job._follower.save(folder))
 
+    def save_report(self, path: str | Path = "report.html") -> Path:
+        """Writes only the page that can be published, which carries the certificate, and returns its path."""
+        return complete(self.job._follower.save_report(path))
 
-@dataclass(frozen=True)
-class Job:
+
+@short_tracebacks
+@dataclass(frozen=True, repr=False)
+class Job(ShownJob):
     """A job of the cluster."""
 
     gateway: Gateway = field(repr=False)
@@ -119,7 +130,7 @@ class Job:
         with follower.explaining(KeyboardInterrupt):
             ending = self._wait(Wait(follower, timeout, progress))
         follower.emit_warnings(ending)
-        return Result(ending.value, ending.report, self, ending.returned)
+        return Result(ending.value, ending.report, self, ending.returned, ending.presumed)
 
     def _wait(self, wait: Wait) -> Ending:
         if wait.is_plain and not self._waits:
@@ -134,7 +145,7 @@ class Job:
         return future.result()
 
     def file(self, name: str) -> bytes:
-        """One of its files: value.txt, report.json, ballots.json or certificate.quorate."""
+        """One of its files: value.txt, report.html, report.json, ballots.json or certificate.quorate."""
         return complete(self._follower.file(name))
 
     def stop(self) -> None:
@@ -154,7 +165,8 @@ def _also_for_functions(submit_job: Callable[..., Job]) -> Callable[..., Job]:
     return submit
 
 
-class Cluster:
+@short_tracebacks
+class Cluster(ShownCluster):
     """A cluster, by the address that quorate-gateway printed.
 
     Without an address it starts one on this machine, with `workers` workers, by default three. `liar` adds one that is always wrong.
@@ -223,9 +235,12 @@ class Cluster:
         """An executor that gathers the calls of each function into jobs. It takes the options of `map`, except `compare`."""
         return self._session.executor(Options(**options))
 
-    def check(self, expressions: Iterable[Expression], *, values: SymbolValues = None) -> list[dict[str, str]]:
-        """Has expressions checked: a dictionary with `expression` and `answer` for each, in their order."""
-        return self.submit(expressions=expressions, values=values).result().answers
+    def check(self, expressions: Iterable[Expression], *, values: SymbolValues = None, hits: int | None = None) -> Answers:
+        """Has expressions checked: a dictionary with `expression` and `answer` for each, in their order.
+
+        Each is a value, as the answer of `ask` is. The list is false if a statement in it is. `hits` is the most hits that a `find` lists.
+        """
+        return self.submit(job=checks_with(hits), expressions=expressions, values=values).result().answers
 
     def digits(
         self, constant: Expression, decimals: float, *, equals: Expression | None = None, values: SymbolValues = None, progress: bool | None = None
@@ -262,13 +277,15 @@ class Cluster:
         """Finds an earlier job by its id, or the newest with this name."""
         return self._job(self._session.follow(complete(self._gateway.status(name))["job"]))
 
-    def ask(self, expression: Expression, *, work: int | None = None, digits: int | None = None, values: SymbolValues = None) -> dict[str, Any]:
+    def ask(self, expression: Expression, *, work: int | None = None, digits: int | None = None, values: SymbolValues = None) -> Reply:
         """Answers an expression at once: a dictionary with `expression`, `answer`, `conclusion`, `ballots` and `worth`.
+
+        It also is a value, which `if`, `int`, `float`, `Fraction`, mpmath and SymPy take. A `find` has `hits`, and a table `rows`.
 
         `digits` is the number of significant digits to compare, by default 100. `work` multiplies the budgets. Here and in `check`,
         `submit` and `digits`, an expression is a text or an object of SymPy, whose free symbols get their numbers from `values`.
         """
-        return complete(self._gateway.ask(expression, work, digits, values))
+        return complete(self._session.ask(Reply, expression, work, digits, values))
 
     def propose(self, key: str, value: str, if_version: int | None = None) -> Value:
         """Writes an agreed value. With `if_version` the key must have that version, where 0 means no value.

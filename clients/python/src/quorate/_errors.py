@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from ._display import visible_lines
+
 
 class QuorateError(Exception):
     """The cluster said no, in its own words."""
 
     def __init__(self, reason: str, status: int = 0, code: str = "other") -> None:
-        super().__init__(reason)
+        super().__init__(visible_lines(str(reason)))
         #: The status of the answer, as 404; 0 where there was none.
         self.status = status
         #: The cause, as `no_value`. docs/reference/http.md lists the codes.
@@ -43,3 +45,11 @@ class CallError(QuorateError):
     def input(self) -> Any:
         """The input of the call that failed, or None if it is not known which one did."""
         return self.inputs[0] if len(self.inputs[:2]) == 1 else None
+
+
+class AnswerError(QuorateError, ValueError):
+    """An answer does not say what was asked of it: its statement is undecided or refused, or its number or list is not all known."""
+
+
+class OtherKindError(AnswerError, AttributeError):
+    """An answer is no number, no list of hits or no table. `hasattr` and `inspect` take that for a missing attribute."""

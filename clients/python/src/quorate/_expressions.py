@@ -7,12 +7,13 @@ import sys
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional
 
+from ._answers.convertible import Testable
 from ._errors import CannotSendError
 from ._sympy.refusals import already_decided
 
 #: Earlier versions define some functions otherwise, or lack them.
 _SYMPY_VERSION_MIN = (1, 13)
-#: A text, or an object of SymPy.
+#: A text, an object of SymPy, or an answer of `ask`.
 Expression = Any
 #: Numbers for free symbols. A key is a symbol or its name.
 SymbolValues = Optional[Mapping[Any, Any]]
@@ -27,7 +28,7 @@ def from_sympy(expression: Expression, values: SymbolValues = None) -> str:
 
 def texts_of(expressions: Iterable[Expression], values: SymbolValues, *, must_be_real: bool = False) -> list[Any]:
     """Writes each object of SymPy as a text, and leaves the others as they are."""
-    texts = list(expressions)
+    texts = [_question_of(each) if isinstance(each, Testable) else each for each in expressions]
     positions = [position for position, text in enumerate(texts) if _is_from_sympy(text)]
     if values and texts and not positions:
         raise TypeError("`values` is only for the symbols of SymPy; in a text, write `let a = 2: …`")
@@ -42,10 +43,18 @@ def texts_of(expressions: Iterable[Expression], values: SymbolValues, *, must_be
 
 def file_of(expressions: Expression | Iterable[Expression], values: SymbolValues) -> str | None:
     """The text of an expression file, from that text, one expression or several. None stays None."""
-    if isinstance(expressions, str) or not isinstance(expressions, Iterable):
+    if isinstance(expressions, (str, Testable)) or not isinstance(expressions, Iterable):
         text: str | None = texts_of([expressions], values)[0]
         return text
     return "".join(" ".join(line.split()) + "\n" for line in texts_of(expressions, values))
+
+
+def _question_of(answer: Testable) -> str:
+    """An answer stands for its question, which has all digits and not only those that were shown."""
+    reading = answer._read()
+    if not reading.stands_alone:
+        raise CannotSendError('a line of a job may use the definitions of earlier lines; give its `["expression"]`, with any of them in front')
+    return reading.expression
 
 
 def _is_from_sympy(expression: Expression) -> bool:

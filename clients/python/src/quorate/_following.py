@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 import shutil
 import tempfile
 import threading
@@ -17,16 +18,26 @@ from pathlib import Path
 from typing import Any
 
 from . import _history
+from ._answers.digits import Digits
+from ._answers.reading import MAY_BE_PRESUMED
 from ._calls import Calls
 from ._errors import QuorateError
-from ._outcome import Conclusion, LongValue, ProgramFacts, Returned, Run
+from ._outcome import (
+    Conclusion,
+    LongValue,
+    ProgramFacts,
+    Returned,
+    Run,
+    has_expressions,
+)
 from ._progress import REDRAW_S, Bar, Progress, Search, is_interactive
-from ._rules import FILES, OVER, SILENCE_S, Gateway, is_away, path_of
+from ._rules import FILES, OVER, REPORT_PAGE, SILENCE_S, Gateway, is_away, path_of
 from ._run_outputs import may_have_outputs, write_outputs, write_runs
 from ._warnings import JobWarnings, warn
 
 #: Seconds for which a job may wait for workers before a warning says why.
 _WAITING_NOTICE_S = 10.0
+_DECIMALS = re.compile(r"-?[0-9]+\.[0-9]+\n?")
 
 
 @dataclass(frozen=True)
@@ -36,10 +47,15 @@ class Ending:
     value: Any
     report: dict[str, Any]
     returned: Returned | None = None
+    #: The numbers of the lines that are not proven, but count as true.
+    presumed: frozenset[int] = frozenset()
 
 
 class Follower:
     """What the client knows of a job. A job without an id is a `map` without inputs, of which the cluster has not heard."""
+
+    #: Whether the job is a question of `ask`, which is over although no result was fetched.
+    is_answered = False
 
     def __init__(self, gateway: Gateway, job: str, calls: Calls | None = None) -> None:
         self._gateway = gateway
@@ -88,8 +104,12 @@ class Follower:
     async def status(self) -> dict[str, Any]:
         self._demand_job()
         status = await self._gateway.status(self.id)
-        self._note(status["progress"])
+        self.note_status(status)
         return status
+
+    def note_status(self, status: dict[str, Any]) -> None:
+        self.progress.name = self.progress.name or status.get("name", "")
+        self._note(status["progress"])
 
     async def search(self) -> Search | None:
         return Search.of((await self.status())["progress"])
@@ -105,11 +125,7 @@ class Follower:
 
     def _note(self, progress: dict[str, Any]) -> None:
         self.is_over = progress["state"] in OVER
-        self.progress.waiting = progress.get("waiting")
-        self.progress.search = Search.of(progress)
-        if self.calls is None:
-            self.progress.total = progress["tasks"] - progress.get("superfluous", 0)
-            self.progress.done = progress["accepted"] + progress["unaccepted"]
+        self.progress.note(progress, counts_tasks=self.calls is None)
 
     async def stop(self) -> None:
         if self.id:
@@ -226,7 +242,14 @@ class Follower:
         if ProgramFacts.of(report).has_effects:
             async for run in self.runs():
                 self._warnings.read_run(run)
-        return Ending(await self._gateway.value(self.id), report)
+        value = await self._gateway.value(self.id)
+        if isinstance(value, LongValue):
+            return Ending(value, report)
+        if has_expressions(report, value):
+            is_open = MAY_BE_PRESUMED.search(value) is not None
+            return Ending(value, report, presumed=await self._gateway.presumed_lines(self.id, value) if is_open else frozenset())
+        is_decimals = "program" not in report.get("conclusion", {}) and _DECIMALS.fullmatch(value)
+        return Ending(Digits(value) if is_decimals else value, report)
 
     async def _read_values(self, calls: Calls) -> Ending:
         async for run in self.runs(self._runs_read + 1):
@@ -269,7 +292,8 @@ class Follower:
             needed = (task for task in report.get("verdicts", []) if task.get("verdict") != "superfluous")
             reasons = (f"{task['summary']}: {task['reason']}" for task in needed if task.get("reason"))
             answer = f"{Conclusion.of(report)}; " if "conclusion" in report else ""
-            raise QuorateError(f"{answer}the job {self.id} is {state}: {next(reasons, report.get('worth', 'nothing was accepted'))}")
+            reason = next(reasons, report.get("worth", "nothing was accepted"))
+            raise QuorateError(f"{answer}the job {self.id} is {state}: {reason}")
         return report
 
     async def file(self, name: str) -> bytes:
@@ -285,6 +309,22 @@ class Follower:
         await self._save_outputs(Path(folder))
         target = Path(folder) if self._kept_files else await self._gateway.save(self.id, folder)
         _write(target, {**self._kept_files, **(self.calls.files if self.calls else {})})
+        return target
+
+    async def save_report(self, path: str | Path) -> Path:
+        """`path` may also be a folder that exists."""
+        self._demand_job()
+        target = Path(path, REPORT_PAGE) if Path(path).is_dir() else Path(path)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        try:
+            if self._kept_folder is None and not self._kept_files:
+                await self._gateway.download(self.id, REPORT_PAGE, target)
+            else:
+                target.write_bytes(await self.file(REPORT_PAGE))
+        except QuorateError as error:
+            if error.code != "not_found":
+                raise
+            raise QuorateError(f"the gateway has no {REPORT_PAGE} of this job; it may be too old, so upgrade it", error.status, error.code) from None
         return target
 
     async def _save_outputs(self, folder: Path) -> None:
@@ -304,9 +344,9 @@ class Follower:
 
     async def keep(self, gateway: Gateway) -> None:
         """Copies what a result may still ask of a local cluster that is about to end."""
-        if self.ending is None or not self.id:
+        if not self.id or (self.ending is None and not self.is_answered) or self._kept_files or self._kept_folder:
             return
-        if isinstance(self.ending.value, LongValue):
+        if self.ending is not None and isinstance(self.ending.value, LongValue):
             folder = tempfile.mkdtemp(prefix="quorate-result-")
             weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
             self._kept_folder = await gateway.save(self.id, folder)
@@ -320,7 +360,7 @@ class Follower:
                 if error.status != 404:
                     raise
         self._kept_files = files
-        if self.calls is None:
+        if self.calls is None and not self.is_answered:
             self._kept_runs = [run async for run in copy.runs()]
 
 

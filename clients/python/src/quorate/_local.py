@@ -73,7 +73,7 @@ class LocalCluster:
     def check(self) -> None:
         """Raises a `QuorateError` if the cluster has ended, so that nobody waits for its return."""
         if not self.close.alive:
-            raise QuorateError("the local cluster has ended; wait for `result()` before the end of its block")
+            raise QuorateError("the local cluster has ended; call `result()` and `save` before the end of its block")
         self._processes.check("coordinator")
 
 

@@ -3,24 +3,29 @@
 from __future__ import annotations
 
 import base64
-import html
 import reprlib
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
 from . import _history
-from ._errors import QuorateError
+from ._answers.answer import Answer, Answers
+from ._answers.convertible import Convertible
+from ._answers.digits import Digits
+from ._answers.reading import UNDECIDED, Hit, Reading
+from ._display import card, visible
+from ._errors import AnswerError, OtherKindError, QuorateError
 from ._objects.codec import decode_lines
 from ._objects.result_names import ResultNames
+from ._tracebacks import short_traceback
 
 #: The length of the beginning of a value that a result shows.
 SHOWN_CHARACTERS = 40
 #: Python may refuse to write the decimals of a longer integer.
 _SHOWN_BITS_MAX = 2000
-#: The colour of each kind of conclusion in a notebook. A value has the colour of the text.
-COLOURS = {"holds": "#1a7f37", "does_not_hold": "#cf222e", "partly_failed": "#cf222e", "undecided": "#9a6700"}
+#: A result lists its answers in a notebook unless reading them all would keep the user waiting.
+_LISTED_ANSWERS_MAX = 100_000
 
 
 @dataclass(frozen=True)
@@ -32,17 +37,36 @@ class Conclusion:
     sentence: str
     #: What was skipped, cut off or not checked.
     remarks: tuple[str, ...] = ()
+    #: Of expressions that are undecided: what is known, such as `agrees to 100 digits`.
+    lead: str | None = None
+    #: Whether every statement that is not proven counts as true: an equation that agrees to all digits, or a probable prime.
+    presumed: bool = False
 
     @classmethod
     def of(cls, report: Mapping[str, Any]) -> Conclusion:
         if found := report.get("conclusion"):
-            return cls(found["kind"], found["sentence"], tuple(found["remarks"]))
+            return cls(found["kind"], found["sentence"], tuple(found["remarks"]), found.get("lead"), found.get("presumed", False))
         if failed := report.get("refused_runs"):
             return cls("partly_failed", f"failed runs: {failed:,}")
         return cls("undecided", "unknown: this gateway is too old to give a conclusion, so read the value")
 
     def __str__(self) -> str:
         return "; ".join((self.sentence, *self.remarks))
+
+    def _headline(self) -> str:
+        """The sentence, which leads with what is known."""
+        return self.sentence if self.lead is None else f"{self.lead}: {self.sentence.removeprefix(f'{UNDECIDED}: ')}"
+
+    def _colour_kind(self) -> str:
+        """A presumed statement is no warning."""
+        return "value" if self.presumed else self.kind
+
+
+def has_expressions(report: Mapping[str, Any], value: object) -> bool:
+    """Whether a value has a line for each expression. The oldest gateways give no conclusion."""
+    if not isinstance(value, str):
+        return False
+    return bool(report["conclusion"].get("answers")) if report.get("conclusion") else _history.has_answers(value)
 
 
 @dataclass(frozen=True)
@@ -135,8 +159,12 @@ class Returned:
 
 
 @dataclass(frozen=True, repr=False)
-class Outcome:
-    """What came out of a job."""
+class Outcome(Convertible):
+    """What came out of a job.
+
+    As a truth, it is that of its statements, and a wrong file of digits is false. Digits and the result of a program are true. It
+    converts to a number if it has digits, or one expression.
+    """
 
     #: The accepted value: decimals, a line for each expression, or the output of a program, in which bytes that are not UTF-8 stand
     #: as surrogates. Of `submit(f)` it is what `f` returned, and of `map` the list. Beyond 1 GiB it is a `LongValue`.
@@ -145,8 +173,48 @@ class Outcome:
     report: dict[str, Any]
     job: Any
     _returned: Returned | None = field(default=None, compare=False)
+    _presumed: frozenset[int] = field(default=frozenset(), compare=False)
+
+    def _has_expressions(self) -> bool:
+        return self._returned is None and has_expressions(self.report, self.value)
+
+    def _is_program(self) -> bool:
+        conclusion = self.report.get("conclusion") or {}
+        return self._returned is not None or "program" in conclusion or "failed_runs" in conclusion or bool(self.report.get("refused_runs"))
+
+    @short_traceback
+    def __bool__(self) -> bool:
+        if self._has_expressions():
+            return bool(self.answers)
+        conclusion = self.conclusion
+        if self._is_program() or not self.report.get("conclusion"):
+            return True
+        if conclusion.kind in ("undecided", "partly_failed"):
+            raise AnswerError(visible(f"the result is neither true nor false: {conclusion}"))
+        return conclusion.kind != "does_not_hold"
 
     @property
+    def proven(self) -> bool:
+        """Whether every answer is `proven`. Of another job: whether its claim holds, or its whole value was computed."""
+        return self.answers.proven if self._has_expressions() else self.conclusion.kind in ("holds", "value")
+
+    def _read(self) -> Reading:
+        if isinstance(self.value, Digits):
+            return self.value._read()
+        if not self._has_expressions():
+            raise OtherKindError("only the result of digits or of one expression converts to a number; this one has `value`")
+        if self.value.count("\n") > 1:
+            raise OtherKindError("the result has several answers; choose one of its `answers`")
+        return self.answers[0]._read()
+
+    @property
+    @short_traceback
+    def hits(self) -> list[Hit]:
+        """Of a job with one `find`: all its hits, as the answer has them."""
+        return self._read().hits()
+
+    @property
+    @short_traceback
     def values(self) -> list[Any]:
         """Of a function: what each call returned, in the order of the inputs."""
         if self._returned is None and ProgramFacts.of(self.report).is_function:
@@ -191,24 +259,36 @@ class Outcome:
         return str(self.report["worth"])
 
     @property
-    def answers(self) -> list[dict[str, str]]:
+    def answers(self) -> Answers:
         """Of a job with expressions: a dictionary with `expression` and `answer` for each, in their order.
 
         It also has `note` if the answer has one, such as the number of hits of a `find`, or that no value was checked.
         """
-        lines = (line.split("\t", 2) for line in self.value.splitlines())
-        return [dict(zip(("expression", "answer", "note"), (expression, answer, *note), strict=False)) for answer, expression, *note in lines]
+        lines = enumerate(filter(None, self.value.split("\n")), 1)
+        answers = Answers(Answer._of_line(line, is_presumed=number in self._presumed) for number, line in lines)
+        if len(answers) == 1:
+            answers[0]._conclusion = self.report.get("conclusion") or {}
+        return answers
+
+    def _beginning(self) -> str:
+        """Of the value, with the lead of each answer in place of its text."""
+        if not self._has_expressions():
+            return str(self.value[: SHOWN_CHARACTERS + 2])
+        first = replace(self, value="\n".join(self.value.split("\n", SHOWN_CHARACTERS)[:SHOWN_CHARACTERS]))
+        return "\n".join(f"{answer._read().lead} {answer['expression']}" for answer in first.answers)
 
     def _shown_value(self) -> str:
         if self._returned is not None:
             return short_repr(self.value)
         if isinstance(self.value, LongValue):
             return repr(self.value)
-        first = self.value[: SHOWN_CHARACTERS + 2].rstrip().encode(errors="surrogateescape").decode(errors="replace")
+        first = self._beginning().rstrip().encode(errors="surrogateescape").decode(errors="replace")
         return " ".join(first[:SHOWN_CHARACTERS].split()) + ("…" if len(first) > SHOWN_CHARACTERS else "")
 
     def _rows(self) -> dict[str, str]:
-        rows = {"job": self.report["job"], "answer": str(self.conclusion), "value": self._shown_value(), "worth": self.worth}
+        conclusion = self.conclusion
+        answer = "; ".join((conclusion._headline(), *conclusion.remarks))
+        rows = {"job": self.report["job"], "answer": answer, "value": self._shown_value(), "worth": self.worth}
         if self.dissenters:
             rows["outvoted"] = "; ".join(map(str, self.dissenters))
         return rows
@@ -216,17 +296,13 @@ class Outcome:
     def __repr__(self) -> str:
         rows = self._rows()
         outvoted = "; outvoted: {outvoted}" if "outvoted" in rows else ""
-        return ("<{job}: {answer}; value: {value} ({worth})" + outvoted + ">").format_map(rows)
+        return visible(("<{job}: {answer}; value: {value} ({worth})" + outvoted + ">").format_map(rows))
 
     def _repr_html_(self) -> str:
         """A table for notebooks."""
-        rows = self._rows()
-        styles = {"answer": f"; font-weight: bold; color: {COLOURS.get(self.conclusion.kind, 'inherit')}"}
-        cells = (
-            f'<tr><th>{name}</th><td style="text-align: left{styles.get(name, "")}">{html.escape(text)}</td></tr>'
-            for name, text in rows.items()
-        )
-        return f"<table>{''.join(cells)}</table>"
+        summary = card(list(self._rows().items()), {"answer": self.conclusion._colour_kind()})
+        is_listed = self._has_expressions() and 1 < self.value.count("\n") <= _LISTED_ANSWERS_MAX
+        return summary + (self.answers._repr_html_() or "") if is_listed else summary
 
 
 class _ShortRepr(reprlib.Repr):

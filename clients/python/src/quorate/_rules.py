@@ -11,6 +11,7 @@ import builtins
 import copy
 import inspect
 import json
+import operator
 import secrets
 import time
 import warnings
@@ -35,13 +36,19 @@ PAUSE_S = 0.5
 #: Seconds after which a stream of changes says why it waits.
 NOTICE_S = 5.0
 OVER = ("reconciled", "incomplete", "abandoned")
-FILES = ("value.txt", "report.json", "ballots.json", "certificate.quorate")
+REPORT_PAGE = "report.html"
+FILES = ("value.txt", "report.json", "ballots.json", "certificate.quorate", REPORT_PAGE)
 #: A longer value is not read into memory.
 HELD_VALUE_BYTES_MAX = 1 << 30
 #: A `LongValue` has this many of its first bytes.
 _BEGINNING_BYTES = 1000
 #: The job that has expressions checked.
 CHECKS = 'name = "checks"\nkind = "expressions"\n[expressions]\nfile = "expressions.txt"\n'
+
+
+def checks_with(hits: int | None) -> str:
+    """The job file of `check`."""
+    return CHECKS if hits is None else f"{CHECKS}hits = {operator.index(hits)}\n"
 
 
 @dataclass(frozen=True)
@@ -305,20 +312,41 @@ class Gateway:
         target = Path(folder)
         target.mkdir(parents=True, exist_ok=True)
         for name in FILES:
-            partial = target / f".{name}.partial"
             try:
-                async with self.open(f"{path_of(job)}/files/{name}") as pieces:
-                    with partial.open("wb") as file:
-                        async for piece in pieces:
-                            file.write(piece)
-                partial.replace(target / name)
+                await self.download(job, name, target / name)
             except QuorateError as error:
-                # Of very many tasks there are no ballots beside the certificate.
+                # Of very many tasks there are no ballots beside the certificate, and an older gateway makes no page.
                 if error.status != 404:
                     raise
-            finally:
-                partial.unlink(missing_ok=True)
         return target
+
+    async def download(self, job: str, name: str, path: Path) -> None:
+        """The file gets its name only when it is complete."""
+        partial = path.with_name(f".{path.name}.partial")
+        try:
+            async with self.open(f"{path_of(job)}/files/{name}") as pieces:
+                with partial.open("wb") as file:
+                    async for piece in pieces:
+                        file.write(piece)
+            partial.replace(path)
+        finally:
+            partial.unlink(missing_ok=True)
+
+    async def presumed_lines(self, job: str, value: str) -> frozenset[int]:
+        """The numbers, from 1, of the lines of a job's value that are not proven but count as true."""
+        try:
+            runs = json.loads(await self.read(f"{path_of(job)}/presumed"))["presumed"]
+        except QuorateError as error:
+            if error.status != 404 or error.code == "unknown_job":
+                raise
+            return _history.presumed_lines(value, await self._job_file(job))
+        return frozenset(number for first, last in runs for number in range(first, last + 1))
+
+    async def _job_file(self, job: str) -> str | None:
+        try:
+            return (await self.file(job, "job.toml")).decode(errors="replace")
+        except QuorateError:
+            return None
 
     async def stop(self, job: str) -> None:
         await self.read(f"{path_of(job)}/stop", {})

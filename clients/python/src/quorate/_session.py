@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import itertools
 import weakref
 from contextlib import suppress
 
 from ._calls import Calls, Options
 from ._errors import QuorateError
 from ._executor import BatchingExecutor
+from ._expressions import Expression, SymbolValues
 from ._following import Follower
 from ._local import LocalCluster
+from ._questions import Asked
 from ._rules import (
     Connection,
     Gateway,
@@ -17,6 +20,8 @@ from ._rules import (
 from ._waiting import BlockingConnection, complete
 
 _LOCAL_WORKERS = 3
+#: A local cluster that ends copies the files of so many of its last questions whose answers are still in use.
+_KEPT_QUESTIONS_MAX = 50
 
 
 class Session:
@@ -35,6 +40,16 @@ class Session:
         self.gateway = Gateway(connection, address, key, local)
         self._blocking_gateway = self.gateway.over(BlockingConnection())
         self._followers: weakref.WeakSet[Follower] = weakref.WeakSet()
+        self._questions: weakref.WeakValueDictionary[int, Follower] = weakref.WeakValueDictionary()
+        self._question_numbers = itertools.count()
+
+    async def ask(self, kind: type[Asked], expression: Expression, work: int | None, digits: int | None, values: SymbolValues) -> Asked:
+        reply = await self.gateway.ask(expression, work, digits, values)
+        follower = None
+        if "job" in reply:
+            follower = self._questions[next(self._question_numbers)] = Follower(self.gateway, reply["job"])
+            follower.is_answered = True
+        return kind._of(reply, digits, follower)
 
     def follow(self, job: str) -> Follower:
         return self._known(Follower(self.gateway, job))
@@ -55,7 +70,7 @@ class Session:
         if local is None:
             return
         try:
-            for follower in list(self._followers):
+            for follower in [*self._followers, *list(self._questions.values())[-_KEPT_QUESTIONS_MAX:]]:
                 with suppress(OSError, QuorateError):
                     complete(follower.keep(self._blocking_gateway))
         finally:

@@ -16,6 +16,7 @@ from .._errors import CannotSendError
 from .._objects.codec import qualified_name
 from .._objects.instances import HEAP_TYPE
 from . import settings, values
+from .answers import without_answers
 from .cautions import Cautions, changed_constants
 from .classes import ClassNode
 from .context import Context
@@ -147,7 +148,7 @@ class _Capture(Context):
                 self.name_for_values(value)
 
     def piece(self, value: object) -> Piece:
-        value = without_numpy(self, value)
+        value = without_numpy(self, without_answers(value))
         text = values.literal(value)
         if text is not None:
             return text

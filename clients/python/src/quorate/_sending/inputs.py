@@ -9,6 +9,7 @@ from typing import Any
 from .._errors import CannotSendError
 from .._objects import algebra, codec
 from .._plain import NotPlainError, encode_lines
+from .answers import without_answers
 from .context import Context
 from .numpy_values import without_numpy
 from .sharing import shared_groups
@@ -26,6 +27,7 @@ class _InputNames(codec.Names):
         self._libraries: dict[type, str | None] = {}
 
     def substitute(self, value: Any) -> Any:
+        value = without_answers(value)
         kind = type(value)
         if kind not in self._libraries:
             library = self._libraries[kind] = algebra.library_of(kind)

@@ -8,6 +8,7 @@ from typing import Any
 
 import sympy  # type: ignore[import-not-found]
 
+from .._answers.convertible import Convertible
 from .._errors import CannotSendError
 from .refusals import no_counterpart, no_value
 from .terms import TEXT_BYTES_MAX
@@ -38,6 +39,8 @@ class GivenValues:
         given = self._given.get(symbol, self._given.get(symbol.name))
         if given is None:
             raise no_value(symbol.name)
+        if isinstance(given, Convertible) and not given._read().number().is_exact:
+            raise CannotSendError(f"the value of `{symbol.name}` is an answer that has only some of its digits; give its formula")
         try:
             value = sympy.sympify(given, strict=True)
         except sympy.SympifyError:
