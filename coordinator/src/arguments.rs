@@ -36,6 +36,7 @@ const REPLACE_AFTER_BOUNDS: RangeInclusive<Duration> = Duration::from_secs(1)..=
 ///
 /// This executable is both the server (`serve`, `peer`) and the client that submits jobs and manages a
 /// cluster. `coordinator COMMAND --help` explains a command, and ends with examples.
+/// `coordinator help language` lists what a question may have, and `coordinator help language WORD` looks a word up.
 #[derive(Debug, Parser)]
 #[command(name = "coordinator", version, max_term_width = 100, after_help = examples::COORDINATOR)]
 pub struct CoordinatorArgs {
@@ -68,7 +69,8 @@ pub enum CoordinatorCommand {
     Submit(Submit),
     /// Ask whether a statement is true, or what value an expression has
     ///
-    /// The command chooses a cluster as `submit` does, prints the answer, and writes no files.
+    /// The command chooses a cluster as `submit` does, and prints the answer. It writes files only with --out.
+    /// `coordinator help language` lists the functions and forms of expressions.
     ///
     /// The exit code is 0 if the answer is true, 1 if it is false, and 2 for every other answer. A list of
     /// hits or a number is neither true nor false, so a successful `find` or `count` also exits with 2.
@@ -83,10 +85,10 @@ pub enum CoordinatorCommand {
     /// The exit code is 0 if the digits were accepted. Otherwise the command prints no digits.
     #[command(after_help = examples::DIGITS)]
     Digits(DigitsArgs),
-    /// Verify a certificate, a folder of results, or a file of digits. `-` reads
-    /// a certificate or digits from standard input
+    /// Verify a certificate, a report, a folder of results, or a file of digits
     ///
-    /// A certificate or a folder of results is verified on this machine, without a network. A file of digits
+    /// A certificate, a report.html or a folder of results is verified on this machine, without a network. Of a
+    /// report, only the certificate that it carries is checked. A file of digits
     /// is verified by a job, for which the command chooses a cluster as `submit` does.
     ///
     /// The exit code is 0 if the certificate holds or the digits are right, and 1 if not. It is 6 if this
@@ -129,6 +131,9 @@ pub enum CoordinatorCommand {
     Open {
         /// Open the page of this job, given by its name or id
         job: Option<String>,
+        /// Open nothing, and print an address that you can give to others: its key only reads
+        #[arg(long)]
+        read_only: bool,
     },
     /// Show the jobs, workers and coordinators live in this terminal
     #[command(after_help = examples::TOP)]
@@ -555,6 +560,9 @@ pub struct Ask {
     /// Allow this many times the usual amount of work, for an expression that is refused as too costly
     #[arg(long, value_name = "FACTOR", value_parser = clap::value_parser!(u32).range(1..=i64::from(wire::limits::WORK_FACTOR_MAX)))]
     pub work: Option<u32>,
+    /// Keep the answer, its certificate and report.html in this folder [default: keep no files]
+    #[arg(long, value_name = "DIR")]
+    pub out: Option<PathBuf>,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
@@ -852,8 +860,8 @@ pub struct ResultArgs {
     .args(["constant", "decimals", "method", "strict", "out", "embedded", "workers", "embedded_liar", "no_gpu"]))]
 #[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]
 pub struct Verify {
-    /// A certificate such as results/NAME/certificate.quorate, a folder of results, or a file of digits. `-` reads
-    /// a certificate or digits from standard input
+    /// A certificate such as results/NAME/certificate.quorate, a report.html, a folder of results, or a file of
+    /// digits. `-` reads a certificate, a report or digits from standard input
     pub file: PathBuf,
     /// Also compare this file with the value that the certificate proves
     #[arg(long, value_name = "FILE")]

@@ -38,10 +38,13 @@ pub(crate) const ASK: &str = r#"Examples:
   coordinator ask "is_prime(2^61 - 1)"
 
   # Test a conjecture on a range; this one has a counterexample, so the exit code is 1
-  coordinator ask "for n in 0..100: is_prime(n^2 + n + 41)"
+  coordinator ask "for n in 0..=100: is_prime(n^2 + n + 41)"
 
   # Search a range; the answer is a list of hits, so the exit code is 2
-  coordinator ask "find n in 1..100: is_prime(2^n - 1)""#;
+  coordinator ask "find n in 1..=100: is_prime(2^n - 1)"
+
+  # Print a table of values, and keep a report on it in the folder sigma
+  coordinator ask "table(n in 1..=1000: sigma(n))" --out sigma"#;
 
 pub(crate) const DIGITS: &str = r#"Examples:
   # Print 5,000 decimals of pi
@@ -119,7 +122,10 @@ pub(crate) const OPEN: &str = "Examples:
   coordinator open
 
   # Open the page of one job
-  coordinator open pi-digits";
+  coordinator open pi-digits
+
+  # Print an address at which others can watch, and change nothing
+  coordinator open --read-only";
 
 pub(crate) const TOP: &str = "Examples:
   # Watch the cluster of this machine's coordinator

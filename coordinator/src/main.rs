@@ -15,6 +15,9 @@ use coordinator::{
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    if let Some(code) = commands::language::help(&std::env::args_os().collect::<Vec<_>>()) {
+        return cli::output::finish(code);
+    }
     // The workers of an embedded cluster compute in this process.
     embedded::reexec_if_memory_limited();
     cli::run(&EXECUTABLE, commit::version!(), |arguments: CoordinatorArgs| {

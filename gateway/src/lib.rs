@@ -33,7 +33,7 @@ use cli::{interrupted, paths};
 use client::{
     LiveTarget,
     exit::CommandError,
-    reach::{GATEWAY_ADDRESS_FILE, Reach},
+    reach::{GATEWAY_ADDRESS_FILE, GATEWAY_READING_ADDRESS_FILE, Reach},
 };
 use futures_util::FutureExt;
 use transport::CertificateFiles;
@@ -43,7 +43,10 @@ use api::{
     state::ApiState,
 };
 use cluster::{ClusterHandle, counts::ActivityHistory};
-use http::{acceptor, auth::GatewayAuth};
+use http::{
+    acceptor,
+    auth::{GatewayAuth, Rights},
+};
 use notifications::{EventSinks, traces::Traces};
 use results::ResultCache;
 
@@ -68,7 +71,8 @@ const TOP_EXAMPLES: &str = "Examples:
 ///
 /// The gateway is a client of the cluster and holds none of its state, so you can restart it at any time. It
 /// prints the page's address, which contains the access key. `coordinator serve --http` and
-/// `coordinator peer --http` start a gateway for you.
+/// `coordinator peer --http` start a gateway for you. `coordinator open --read-only` prints the address with a
+/// second key, which only reads.
 #[derive(Debug, Parser)]
 #[command(name = "quorate-gateway", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
 #[command(after_help = GATEWAY_EXAMPLES)]
@@ -162,14 +166,18 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
         (None, _) => ("http", address.to_string()),
     };
     let auth = GatewayAuth::open(&folder, host, address.port())?;
-    let page = format!("{scheme}://{shown}/#{}", auth.key());
-    // `coordinator open` reads the URL from this file. Only the owner can access the directory.
-    let path = folder.join(GATEWAY_ADDRESS_FILE);
-    if let Err(source) = fs::write(&path, &page) {
-        return Err(CommandError::File { action: "write", path, source });
+    let page = |rights| format!("{scheme}://{shown}/#{}", auth.key(rights));
+    // `coordinator open` reads the URLs from these files. Only the owner can access the directory.
+    for (file, rights) in
+        [(GATEWAY_READING_ADDRESS_FILE, Rights::Reading), (GATEWAY_ADDRESS_FILE, Rights::All)]
+    {
+        let path = folder.join(file);
+        if let Err(source) = fs::write(&path, page(rights)) {
+            return Err(CommandError::File { action: "write", path, source });
+        }
     }
     let shutdown = shutdown_requested(attached).boxed().shared();
-    println!("the cluster at {page}");
+    println!("the cluster at {}", page(Rights::All));
     // The exporter's HTTP client is blocking, and must not be created or dropped in an async context.
     let traces = tokio::task::block_in_place(Traces::from_environment)?.map(Arc::new);
     if notify.is_some() || traces.is_some() {

@@ -52,7 +52,7 @@ pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
     if arguments.json {
         println!("{}", client::agreed::proven_json(&agreed, &proof));
     } else {
-        println!("{}", agreed.value);
+        output::print_data(&agreed.value);
     }
     Ok(ExitCode::from(DONE))
 }

@@ -1,18 +1,24 @@
-//! Implements `coordinator ask`: submits one expression and prints its verdict, the ballots and the elapsed
+//! Implements `coordinator ask`: submits one expression or a table of values, and prints its verdict, the ballots and the elapsed
 //! time.
 
 use std::{
+    fs,
     io::IsTerminal,
-    pin::pin,
     process::ExitCode,
     time::{Duration, Instant},
 };
 
 use cli::interrupted;
+use job::policy::Policy;
 use rug::{Integer, Rational};
 use tokio::sync::watch;
 use transport::Backoff;
-use wire::{conclusion::ConclusionKind, limits::VALUE_DIGITS_MAX, status::JobProgress};
+use wire::{
+    conclusion::{Conclusion, ConclusionKind, UNDECIDED_LEAD},
+    ids::JobId,
+    limits::VALUE_DIGITS_MAX,
+    status::JobProgress,
+};
 
 use super::session::{self, Destination};
 use crate::{
@@ -24,7 +30,10 @@ use crate::{
         display::Display,
         headline::in_colour,
         question::{self, Answered, PosedQuestion},
-        summary::vote_status,
+        report_page::PAGE_FILE,
+        results_folder::{self, WrittenResults},
+        summary::{self, vote_status},
+        value_table::TABLE_FILE,
     },
     embedded::{EmbeddedCluster, EmbeddedConfig, GpuUse},
     exit::{CommandError, DONE, FALSE, NEITHER},
@@ -64,6 +73,7 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
     for note in notes {
         eprintln!("note: {note}");
     }
+    arguments.out.as_deref().map_or(Ok(()), results_folder::check)?;
     let reason =
         match interruptible(Destination::find(&arguments.reach, arguments.embedded, arguments.json)).await? {
             Destination::Cluster(found) => {
@@ -75,13 +85,11 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
     if !arguments.json {
         session::announce_embedded(reason.as_deref(), "3 workers");
     }
-    let question = posed(arguments);
-    let gpus = match question.plan() {
-        Ok((spec, plan)) if !arguments.no_gpu => {
-            GpuUse::for_job(&plan, &spec.policy, arguments.preference.prefer_gpu)
-        }
-        // The coordinator explains what is wrong with a question that has no plan.
-        _ => GpuUse::None,
+    let gpus = if arguments.no_gpu {
+        GpuUse::None
+    } else {
+        let job = posed(arguments).checked_job()?;
+        GpuUse::for_job(&job.plan, &job.spec.policy, arguments.preference.prefer_gpu)
     };
     let config = EmbeddedConfig { gpus, gpu_driving: arguments.preference.driving, ..EmbeddedConfig::of(3) };
     let cluster = interruptible(EmbeddedCluster::start(config)).await?;
@@ -105,55 +113,132 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
     };
     let mut client = client;
     let mut backoff = Backoff::new();
-    let latest = watch::Sender::new(JobProgress::starting());
-    loop {
-        match interruptible(answer(&client, arguments, started, &latest)).await {
+    let latest = watch::Sender::new(None);
+    let answered = loop {
+        match interruptible(answer(&client, arguments, &latest)).await {
             Err(error) if client.has_broken() && !matches!(error, CommandError::Interrupted) => {
                 report_disconnect();
                 client = interruptible(client.reconnect(&mut backoff, error)).await?;
             }
-            result => {
-                if let (Err(CommandError::Interrupted), Some(search)) = (&result, &latest.borrow().search) {
-                    eprintln!("{}; `coordinator submit` would keep a proof of that", search.describe());
-                }
-                // After Ctrl-C, closing the connection makes the coordinator abandon the question.
-                client.close().await;
-                return result;
-            }
+            answered => break answered,
         }
-    }
+    };
+    let result = match answered {
+        Ok(answered) => interruptible(deliver(&client, arguments, &answered, started.elapsed())).await,
+        Err(CommandError::Interrupted) => {
+            let latest = latest.borrow().clone();
+            interruptible(keep_bound(&client, arguments, latest)).await.and(Err(CommandError::Interrupted))
+        }
+        Err(error) => Err(error),
+    };
+    // After Ctrl-C, closing the connection makes the coordinator abandon the question.
+    client.close().await;
+    result
+}
+
+/// The job of the question, and how far it has come.
+#[derive(Clone)]
+struct QuestionProgress {
+    job: JobId,
+    progress: JobProgress,
 }
 
 /// Shows the progress of a slow question until it finishes.
-async fn show_progress(mut progress: watch::Receiver<JobProgress>, quiet: bool) {
+async fn show_progress(client: &Client, mut latest: watch::Receiver<Option<QuestionProgress>>, quiet: bool) {
     tokio::time::sleep(PROGRESS_DELAY).await;
+    if !quiet {
+        session::note_lack_of_workers(client, Policy::default().quorum).await;
+    }
     let mut display = Display::new(quiet);
-    while progress.changed().await.is_ok() {
-        display.show(&progress.borrow_and_update());
+    while latest.changed().await.is_ok() {
+        if let Some(QuestionProgress { progress, .. }) = &*latest.borrow_and_update() {
+            display.show(progress);
+        }
     }
 }
 
 async fn answer(
     client: &Client,
     arguments: &Ask,
-    started: Instant,
-    latest: &watch::Sender<JobProgress>,
-) -> Result<u8, CommandError> {
-    let progress = latest.subscribe();
-    let question = posed(arguments);
-    let mut pending =
-        pin!(question::ask(client, 0, question, move |now| drop(latest.send_replace(now.clone()))));
-    let answered = tokio::select! {
-        answered = &mut pending => answered?,
-        () = show_progress(progress, arguments.json) => pending.await?,
+    latest: &watch::Sender<Option<QuestionProgress>>,
+) -> Result<Answered, CommandError> {
+    let updates = latest.subscribe();
+    let update = |job, progress: &JobProgress| {
+        latest.send_replace(Some(QuestionProgress { job, progress: progress.clone() }));
     };
-    let code = match (answered.counts.true_count, answered.counts.false_count, answered.counts.total()) {
+    let mut pending = Box::pin(question::ask(client, 0, posed(arguments), update));
+    tokio::select! {
+        answered = &mut pending => answered,
+        () = show_progress(client, updates, arguments.json) => pending.await,
+    }
+}
+
+/// Prints the answer, writes the folder of `--out`, and returns the exit code.
+async fn deliver(
+    client: &Client,
+    arguments: &Ask,
+    answered: &Answered,
+    elapsed: Duration,
+) -> Result<u8, CommandError> {
+    let elapsed_ms = elapsed.as_secs_f64() * 1e3;
+    match &answered.table {
+        _ if arguments.json => println!("{}", answered.to_json(&arguments.expression, elapsed_ms)),
+        Some(_) => show_table(answered, elapsed_ms),
+        None => show(arguments, answered, elapsed_ms),
+    }
+    if let Some(folder) = &arguments.out {
+        let written = Box::pin(client.results_into(answered.job, folder)).await?;
+        if answered.table.is_some() {
+            let path = folder.join(TABLE_FILE);
+            fs::write(&path, &answered.answer).map_err(|source| CommandError::File {
+                action: "write",
+                path,
+                source,
+            })?;
+        }
+        if !arguments.json {
+            name_folder(&written);
+        }
+    }
+    Ok(match (answered.counts.true_count, answered.counts.false_count, answered.counts.total()) {
+        _ if answered.table.is_some() => NEITHER,
         (1, 0, 1) => DONE,
         (0, 1, 1) => FALSE,
         _ => NEITHER,
+    })
+}
+
+/// Says what an interrupted search has settled, and writes its proof to the folder of `--out`.
+async fn keep_bound(
+    client: &Client,
+    arguments: &Ask,
+    latest: Option<QuestionProgress>,
+) -> Result<(), CommandError> {
+    let Some(QuestionProgress { job, progress: JobProgress { search: Some(search), .. } }) = latest else {
+        return Ok(());
     };
-    show(arguments, &answered, started.elapsed());
-    Ok(code)
+    match &arguments.out {
+        Some(folder) if search.settled.is_some() => {
+            let written = Box::pin(client.interim_results_into(job, folder)).await?;
+            eprintln!("{}", written.conclusion.sentence);
+            name_folder(&written);
+        }
+        Some(_) => eprintln!("{}", search.describe()),
+        None => {
+            eprintln!(
+                "{}; `--out DIR` or `coordinator submit` would keep a proof of that",
+                search.describe()
+            );
+        }
+    }
+    Ok(())
+}
+
+fn name_folder(written: &WrittenResults) {
+    eprintln!("written: {}", written.folder.join(PAGE_FILE).display());
+    if let Some(aside) = &written.moved_aside {
+        eprintln!("an earlier result was moved to {}", aside.display());
+    }
 }
 
 /// Returns an explanatory line for a value that is hard to read: a fraction, a long number, a rounded number, or a
@@ -206,17 +291,32 @@ fn is_cut_real(answer: &str) -> bool {
     answer.contains('.') && answer.contains('…') && answer.chars().all(is_of_number)
 }
 
-fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
-    let elapsed_ms = elapsed.as_secs_f64() * 1e3;
-    if arguments.json {
-        println!("{}", answered.to_json(&arguments.expression, elapsed_ms));
-        return;
+/// Prints only the two columns on standard output, so that it can be saved as a b-file.
+fn show_table(answered: &Answered, elapsed_ms: f64) {
+    print!("{}", answered.answer);
+    let Conclusion { kind, sentence, remarks, .. } = &answered.conclusion;
+    // A table of truths may well have false ones.
+    let has_gaps = matches!(kind, ConclusionKind::PartlyFailed | ConclusionKind::Undecided);
+    for line in has_gaps.then_some(sentence).into_iter().chain(remarks) {
+        eprintln!("note: {line}");
     }
+    eprintln!("vote: {}, after {elapsed_ms:.1} ms", vote_status(&answered.report));
+    for dissenter in &answered.report.dissenters {
+        eprintln!("{}", summary::dissenter_text(dissenter));
+    }
+    eprintln!("worth: {}", answered.report.worth);
+}
+
+fn show(arguments: &Ask, answered: &Answered, elapsed_ms: f64) {
     let conclusion = &answered.conclusion;
-    println!("{}", in_colour(conclusion.kind, &answered.answer));
-    let is_undecided = conclusion.kind == ConclusionKind::Undecided;
-    let explained =
-        is_undecided.then(|| conclusion.sentence.clone()).or_else(|| explanation(&answered.answer));
+    let would_mislead = conclusion.lead.as_deref() == Some(UNDECIDED_LEAD);
+    // What counts as true is no warning.
+    let colour = if conclusion.presumed == Some(true) { ConclusionKind::Value } else { conclusion.kind };
+    println!("{}", in_colour(colour, if would_mislead { &conclusion.sentence } else { &answered.answer }));
+    let explained = match conclusion.kind {
+        ConclusionKind::Undecided => (!would_mislead).then(|| conclusion.sentence.clone()),
+        _ => explanation(&answered.answer),
+    };
     for line in explained.iter().chain(&conclusion.remarks) {
         if std::io::stdout().is_terminal() {
             println!("  {line}");

@@ -5,15 +5,17 @@ use std::{
     env::{self, consts::EXE_SUFFIX},
     ffi::OsStr,
     fs,
-    net::{Ipv4Addr, SocketAddr},
+    net::{Ipv4Addr, SocketAddr, TcpStream},
     path::{Path, PathBuf},
     process::{ExitCode, Stdio},
+    time::Duration,
 };
 
 use cli::{
     paths,
     replace_file::{FileSync, replace_file},
 };
+use client::reach::{GATEWAY_ADDRESS_FILE, GATEWAY_READING_ADDRESS_FILE};
 use tokio::process::{Child, Command};
 
 use crate::{
@@ -88,13 +90,16 @@ pub(super) fn certificates(state: &StateDir) -> impl Iterator<Item = &OsStr> {
         .flat_map(|(flag, file)| file.iter().flat_map(move |file| [flag.as_ref(), file.as_os_str()]))
 }
 
-/// Opens the overview, or the page of `job`, at the most recently started gateway on this machine.
-pub(super) async fn open(job: Option<&str>) -> Result<ExitCode, CommandError> {
-    let path = paths::state("gateway").join(client::reach::GATEWAY_ADDRESS_FILE);
-    let Ok(address) = fs::read_to_string(&path) else {
-        let reason = "no gateway was started here; `coordinator serve --http 127.0.0.1:7680` starts one";
-        return Err(CommandError::Input(reason.to_owned()));
+/// Opens the overview, or the page of `job`, at the most recently started gateway on this machine. With `is_read_only`, it
+/// only prints the address, with the key that only reads.
+pub(super) async fn open(job: Option<&str>, is_read_only: bool) -> Result<ExitCode, CommandError> {
+    let file = if is_read_only { GATEWAY_READING_ADDRESS_FILE } else { GATEWAY_ADDRESS_FILE };
+    let Ok(address) = fs::read_to_string(paths::state("gateway").join(file)) else {
+        return Err(CommandError::Input(format!("no gateway was started here; {}", how_to_start())));
     };
+    if has_stopped(&address) {
+        eprintln!("warning: the gateway that was started here has stopped; {}", how_to_start());
+    }
     let is_in_name = |sign: char| sign.is_ascii_alphanumeric() || sign == '-';
     let address = match job {
         None => address.trim().to_owned(),
@@ -106,6 +111,9 @@ pub(super) async fn open(job: Option<&str>) -> Result<ExitCode, CommandError> {
         }
     };
     println!("{address}");
+    if is_read_only {
+        return Ok(ExitCode::from(DONE));
+    }
     // The URL contains a key. To keep it out of the process list, the browser opens a file that redirects to
     // the URL.
     let page = paths::sign_in_file();
@@ -127,6 +135,22 @@ pub(super) async fn open(job: Option<&str>) -> Result<ExitCode, CommandError> {
     // The gateway removes the file at sign-in, but no browser was started.
     let _ = fs::remove_file(&page);
     Ok(ExitCode::from(DONE))
+}
+
+/// Returns advice that works beside a coordinator or a peer that is running.
+fn how_to_start() -> String {
+    let building = if executable().exists() { "" } else { ", once `make build` has built it" };
+    format!(
+        "`{EXECUTABLE}` serves the page beside a running coordinator or peer{building}, and so does the flag \
+         `--http 127.0.0.1:7680` at their start"
+    )
+}
+
+/// Returns whether nothing listens at the port of this address. A host's name is not looked up.
+fn has_stopped(address: &str) -> bool {
+    let socket = address.split('/').nth(2).and_then(|host| host.parse::<SocketAddr>().ok());
+    let connected = socket.map(|socket| TcpStream::connect_timeout(&socket, Duration::from_secs(1)));
+    matches!(connected, Some(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused)
 }
 
 /// Replaces a file with one that only its owner can read.

@@ -12,6 +12,7 @@ mod find_members;
 mod first_start;
 mod forget;
 pub mod gateway;
+pub mod language;
 mod ledger;
 mod ledger_archive;
 mod ledger_show;
@@ -201,7 +202,7 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
             (None, Some(fleets)) => Ok(simulate_fleets::run(&arguments, fleets.get())),
             (None, None) => simulate::run(&arguments),
         },
-        CoordinatorCommand::Open { job } => gateway::open(job.as_deref()).await,
+        CoordinatorCommand::Open { job, read_only } => gateway::open(job.as_deref(), read_only).await,
         CoordinatorCommand::Top(reach) => gateway::top(&reach).await,
         CoordinatorCommand::Completions { shell } => {
             print!("{}", EXECUTABLE.completions::<CoordinatorArgs>(shell));

@@ -87,6 +87,18 @@ async fn connected_workers(client: &Client, is_group: bool) -> Result<Option<usi
     Ok((count > 0 || is_group && !workers.is_empty()).then_some(count))
 }
 
+/// Names the ways out if fewer workers are connected than must agree.
+pub(super) async fn note_lack_of_workers(client: &Client, quorum: u32) {
+    let connected = client.health().await.ok().and_then(|health| health.connected_workers);
+    if let Some(connected) = connected.filter(|connected| *connected < u64::from(quorum)) {
+        eprintln!(
+            "note: {} must agree, and the cluster has {connected}; start a worker, or press Ctrl-C and add --embedded to \
+             compute on this machine alone",
+            number_of_workers(quorum as usize)
+        );
+    }
+}
+
 /// Prints that an embedded cluster is starting, and why.
 pub(super) fn announce_embedded(reason: Option<&str>, workers: &str) {
     let reason = reason.map(|reason| format!("{reason}: ")).unwrap_or_default();

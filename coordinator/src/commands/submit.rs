@@ -203,6 +203,10 @@ async fn run_on(
     if let Some(warning) = Box::pin(memory::check(&job, &client, cluster)).await? {
         eprintln!("{warning}");
     }
+    let may_wait = on_interrupt == OnInterrupt::Detach && !awaiting.is_detached && !job.plan.is_screening();
+    if may_wait && !awaiting.json {
+        session::note_lack_of_workers(&client, job.spec.policy.quorum).await;
+    }
     // Catch Ctrl-C from here on, because there may be a job to detach from or to abandon.
     let interrupted = interrupted();
     let started = Instant::now();

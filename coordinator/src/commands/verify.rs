@@ -24,7 +24,7 @@ use wire::limits::NAME_BYTES_MAX;
 
 use crate::{
     arguments::Verify,
-    client::results_folder::VALUE_FILE,
+    client::{report_page, results_folder::VALUE_FILE},
     commands::submit,
     exit::{CommandError, DONE},
 };
@@ -120,13 +120,21 @@ fn named_by_digits(arguments: &Verify, piped: Option<&PipedInput>) -> Option<Spe
     if value.is_some() || extract.is_some() || !trust.is_empty() || *recheck || !data.is_empty() {
         return None;
     }
+    // A report may show the first digits of a constant.
     let constant = match piped {
+        Some(PipedInput(beginning)) if report_page::is_report(beginning) => return None,
         Some(PipedInput(beginning)) => digit_file::guess_constant(&beginning[..])?,
-        None if file.is_file() => digit_file::guess_constant(File::open(file).ok()?)?,
+        None if file.is_file() && !is_report(file) => digit_file::guess_constant(File::open(file).ok()?)?,
         None => return None,
     };
     eprintln!("note: the first digits of {} name the constant {constant}", file.display());
     Some(SpelledConstant { constant, is_named_log: false })
+}
+
+fn is_report(path: &Path) -> bool {
+    let mut beginning = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(PipedInput::BYTES_MAX).read_to_end(&mut beginning));
+    read.is_ok() && report_page::is_report(&beginning)
 }
 
 fn has_flags_of_claim(arguments: &Verify) -> bool {

@@ -214,7 +214,7 @@ async fn a_result_outlives_more_questions_than_are_kept_and_a_restart() {
     for number in 0..QUESTIONS_RETAINED + 4 {
         let expression = format!("{number} == {number}");
         let question = client::question::PosedQuestion::new(&expression);
-        let answered = client::question::ask(&client, 0, question, |_| {}).await;
+        let answered = client::question::ask(&client, 0, question, |_, _| {}).await;
         questions.push(JobId::from_hex(&answered.expect("an answer").report.job_id).expect("a job id"));
     }
     let retained: BTreeSet<JobId> = questions.split_off(4).into_iter().chain(jobs).collect();

@@ -160,6 +160,8 @@ pub fn report() -> JobReport {
         ballots: vec![ballot],
     };
     JobReport {
+        supporters: Vec::new(),
+        submitted_ms: Some(1_798_685_096_706),
         first_refused: Vec::new(),
         refused_runs: 0,
         failed: 0,

@@ -3,7 +3,10 @@
 use std::time::Instant;
 
 use axum::{Extension, Json, body::Body, extract::State, http::StatusCode};
-use client::question::{self, PosedQuestion};
+use client::{
+    question::{self, PosedQuestion},
+    value_table::AnsweredTable,
+};
 use record::report::BallotReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -33,7 +36,13 @@ pub(super) struct AskBody {
 #[schemars(rename = "Answer")]
 pub(super) struct AskAnswer {
     expression: String,
+    /// For a table, its two columns.
     answer: String,
+    /// Present if the question is a table of values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    table: Option<AnsweredTable>,
+    /// The id of the job, whose files have the certificate and the report.
+    job: String,
     conclusion: Conclusion,
     status: JobState,
     ballots: Vec<JudgedBallot>,
@@ -73,10 +82,10 @@ pub(super) async fn ask(
     let client = shared.cluster.client_for_questions().await?;
     let began = Instant::now();
     let question = PosedQuestion { expression: &expression, work, digits };
-    let answered = match question::ask(&client, user.0, question, |_| {}).await {
+    let answered = match question::ask(&client, user.0, question, |_, _| {}).await {
         // The connection may predate a restart of the coordinator, so retry once.
         Err(_) if client.has_broken() => {
-            question::ask(&*shared.cluster.client_for_questions().await?, user.0, question, |_| {}).await?
+            question::ask(&*shared.cluster.client_for_questions().await?, user.0, question, |_, _| {}).await?
         }
         answered => answered?,
     };
@@ -93,6 +102,8 @@ pub(super) async fn ask(
     Ok(Json(AskAnswer {
         expression,
         answer: answered.answer,
+        table: answered.table,
+        job: answered.report.job_id,
         conclusion: answered.conclusion,
         status: answered.report.status,
         ballots,

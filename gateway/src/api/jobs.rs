@@ -6,11 +6,14 @@ use axum::{
     Extension, Json,
     body::Body,
     extract::{Path, Query, Request, State},
-    http::{HeaderMap, StatusCode, header},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response, sse::Event},
 };
 use checker::memory::{self, ClusterKind};
-use client::{digit_list, exit::CommandError, nonce::nonce, ready_made, results_folder::VALUE_FILE};
+use client::{
+    digit_list, exit::CommandError, nonce::nonce, ready_made, report_page::PAGE_FILE,
+    results_folder::VALUE_FILE,
+};
 use futures_util::stream;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -201,6 +204,23 @@ pub(super) async fn stop(State(shared): State<ApiState>, Path(job): Path<String>
     Ok(StatusCode::NO_CONTENT)
 }
 
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Presumed")]
+pub(super) struct PresumedAnswer {
+    /// Runs of lines in value.txt, each as the number of its first and of its last line, counted from 1.
+    presumed: Vec<[u64; 2]>,
+}
+
+pub(super) async fn presumed(
+    State(shared): State<ApiState>,
+    Path(job): Path<String>,
+) -> ApiResult<Json<PresumedAnswer>> {
+    let result = shared.results.of_finished(&shared.cluster, &job, ResultDepth::Outline).await?;
+    Ok(Json(PresumedAnswer {
+        presumed: result.presumed_lines.iter().map(|run| [run.start + 1, run.end]).collect(),
+    }))
+}
+
 /// The query parameters of a job's file.
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct FileQuery {
@@ -245,7 +265,11 @@ pub(super) async fn file(
         let Ok(whole) = ServeFile::new(&path).oneshot(Request::new(Body::empty())).await;
         conditions::drop_unusable_range(request.headers_mut(), whole.headers().get(header::LAST_MODIFIED));
     }
-    let Ok(served) = ServeFile::new(path).oneshot(request).await;
+    let Ok(mut served) = ServeFile::new(path).oneshot(request).await;
+    if file == PAGE_FILE {
+        // The gateway's policy for content would take the report's style away.
+        served.headers_mut().insert(header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));
+    }
     Ok(served.into_response())
 }
 

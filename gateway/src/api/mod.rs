@@ -7,6 +7,7 @@ mod findings;
 mod fleet_metrics;
 pub(crate) mod inspection;
 mod jobs;
+mod language;
 mod load_metrics;
 mod lock_metrics;
 mod metrics;

@@ -16,7 +16,10 @@ use schemars::{
 use serde_json::{Value, json};
 
 use super::{AnyObject, state::ApiState};
-use crate::http::{auth::User, error::ApiError};
+use crate::http::{
+    auth::{Rights, User},
+    error::ApiError,
+};
 
 const DESCRIPTION: &str = "A cluster over HTTP. Answers have the fields of the commands' --json. Later versions keep \
                            everything that is described here, and may add fields. A refusal is an object with the \
@@ -74,6 +77,8 @@ impl<T> DescribedArgument for Path<T> {}
 impl DescribedArgument for HeaderMap {}
 impl DescribedArgument for Body {}
 impl DescribedArgument for Request {}
+
+impl DescribedArgument for Extension<Rights> {}
 
 impl DescribedArgument for Extension<User> {
     fn parameters(_: &mut ApiSchemas) -> Vec<Value> {

@@ -1,7 +1,7 @@
 //! The table of routes, from which both the router and the OpenAPI document follow.
 
 use axum::{
-    Json, Router,
+    Extension, Json, Router,
     extract::State,
     http::{Method, StatusCode, header},
     middleware::{from_fn, from_fn_with_state},
@@ -9,11 +9,13 @@ use axum::{
     routing::get,
 };
 use client::{digits_request::DigitsRequest, participant_json::UnsignedBatch};
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::{Value, json};
 use wire::refusal::RefusalCode;
 
 use super::{
-    AnyObject, ask, digits, inspection, jobs,
+    AnyObject, ask, digits, inspection, jobs, language,
     openapi::{
         self, ApiOperation,
         ResponseBody::{self, File, Refusal, Text, Typed},
@@ -24,7 +26,7 @@ use super::{
 };
 use crate::{
     http::{
-        auth::{check_origin, require_key},
+        auth::{Rights, SESSION_PATH, check_origin, require_key},
         error::{self, ApiError},
     },
     page,
@@ -86,6 +88,9 @@ fn operations() -> Vec<ApiOperation> {
         ApiOperation::new(Method::GET, "/api/v1/jobs/{job}/summary", report_parts::summary)
             .named("getJobSummary", "A finished job's report without its list of tasks")
             .answers("The summary"),
+        ApiOperation::new(Method::GET, "/api/v1/jobs/{job}/presumed", jobs::presumed)
+            .named("listPresumed", "The statements of a finished job that are not proven and count as true")
+            .answers("Their numbers"),
         ApiOperation::new(Method::GET, "/api/v1/jobs/{job}/tasks", report_parts::tasks)
             .named("listTasks", "A page of a finished job's tasks")
             .answers("The page"),
@@ -117,6 +122,13 @@ fn operations() -> Vec<ApiOperation> {
             .named("ask", "Ask what an expression is; waits for the verdict")
             .takes(request_bodies::typed::<ask::AskBody>)
             .answers("What the cluster says, and who voted what"),
+        ApiOperation::new(Method::POST, "/api/v1/parse", language::parse)
+            .named("parseLine", "Parse a question or a definition, after earlier definitions; computes nothing")
+            .takes(request_bodies::typed::<language::ParseBody>)
+            .answers("What the line is"),
+        ApiOperation::new(Method::GET, "/api/v1/language", language::guide)
+            .named("getLanguage", "The forms, functions and constants of expressions")
+            .answers("Each with its meaning and an example"),
         ApiOperation::new(Method::POST, "/api/v1/digits", digits::compute)
             .named("computeDigits", "Compute up to ten million decimals of a constant; waits for the verdict")
             .takes(request_bodies::typed::<DigitsRequest>)
@@ -228,7 +240,10 @@ fn operations() -> Vec<ApiOperation> {
         ApiOperation::new(Method::GET, "/metrics", status::metrics)
             .named("getMetrics", "The cluster's metrics, in the text format of Prometheus")
             .responds(200, "The metrics", &[Text("text/plain")]),
-        ApiOperation::new(Method::POST, "/session", session)
+        ApiOperation::new(Method::GET, "/api/v1/access", access)
+            .named("getAccess", "What the key of this request may do")
+            .answers("Its rights, and the key that only reads"),
+        ApiOperation::new(Method::POST, SESSION_PATH, session)
             .named("createSession", "A cookie in exchange for the key")
             .responds(204, "The cookie", &[]),
     ]
@@ -252,11 +267,33 @@ async fn document(_: State<ApiState>) -> ApiResult<Json<AnyObject>> {
     Ok(Json(openapi::document(&operations(), path_parameter)))
 }
 
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Access")]
+struct AccessAnswer {
+    /// Whether the key of this request only reads.
+    read_only: bool,
+    /// The key that only reads.
+    read_key: String,
+}
+
+async fn access(
+    State(shared): State<ApiState>,
+    Extension(rights): Extension<Rights>,
+) -> ApiResult<Json<AccessAnswer>> {
+    let read_key = shared.auth.key(Rights::Reading).to_owned();
+    Ok(Json(AccessAnswer { read_only: rights == Rights::Reading, read_key }))
+}
+
 /// Gives a browser a session cookie in exchange for the key.
-async fn session(State(shared): State<ApiState>) -> ApiResult<Response> {
-    // The file exists only if `coordinator open` launched the browser.
-    let _ = std::fs::remove_file(cli::paths::sign_in_file());
-    Ok(([(header::SET_COOKIE, shared.auth.cookie()?)], StatusCode::NO_CONTENT).into_response())
+async fn session(
+    State(shared): State<ApiState>,
+    Extension(rights): Extension<Rights>,
+) -> ApiResult<Response> {
+    if rights == Rights::All {
+        // The file exists only if `coordinator open` launched the browser.
+        let _ = std::fs::remove_file(cli::paths::sign_in_file());
+    }
+    Ok(([(header::SET_COOKIE, shared.auth.cookie(rights)?)], StatusCode::NO_CONTENT).into_response())
 }
 
 #[cfg(test)]

@@ -16,7 +16,8 @@ const STALE_HEADER: &str = "quorate-stale";
 /// A request with this header takes no stale answer.
 const CURRENT_HEADER: &str = "quorate-current";
 /// The routes that read nothing from the cluster.
-const LOCAL_PATHS: [&str; 2] = ["/api/v1/ready-made", "/api/v1/openapi.json"];
+const LOCAL_PATHS: [&str; 4] =
+    ["/api/v1/ready-made", "/api/v1/language", "/api/v1/access", "/api/v1/openapi.json"];
 /// The routes below these paths are answered only by a leader.
 const LEADER_PATHS: [&str; 4] =
     ["/api/v1/rows/values", "/api/v1/values", "/api/v1/shards", "/api/v1/participant"];

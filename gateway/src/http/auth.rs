@@ -1,6 +1,6 @@
 //! Authenticates requests by the key in a header, or by a session cookie that a browser obtained with the
 //! key. Browsers send cookies to every server on a host, so the cookie does not contain the key, and it
-//! expires. Sessions are signed rather than stored, so they survive a restart.
+//! expires. Sessions are signed rather than stored, so they survive a restart. A second key, and its sessions, only read.
 //!
 //! Any page that is open in a browser can send requests to this machine. Therefore:
 //! - The key is required even on loopback.
@@ -30,6 +30,9 @@ use crate::http::error::ApiError;
 const USER_HEADER: &str = "quorate-user";
 /// The key derivation context.
 const KEY_CONTEXT: &str = "quorate 2026-12 key of the gateway";
+const READING_KEY_CONTEXT: &str = "quorate 2027-01 key of the gateway that only reads";
+/// The route that exchanges a key for a cookie.
+pub(crate) const SESSION_PATH: &str = "/session";
 
 /// The lifetime of a session cookie.
 const SESSION_LIFETIME: Duration = Duration::from_hours(12);
@@ -38,28 +41,25 @@ const SESSION_LIFETIME: Duration = Duration::from_hours(12);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct User(pub(crate) u64);
 
-/// The access key, and the host names by which the gateway may be reached.
-#[derive(Debug, Clone)]
-pub(crate) struct GatewayAuth {
-    key: String,
-    hosts: Vec<String>,
-    /// Unique among the gateways on one host, because browsers ignore the port when they store a cookie.
-    cookie_name: String,
+/// What a key and its sessions may do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rights {
+    /// The rights of a client.
+    All,
+    Reading,
+}
+
+/// An access key, and the key that signs its sessions.
+#[derive(Debug, Clone, Default)]
+struct AccessKey {
+    text: String,
     cookie_key: [u8; 32],
 }
 
-impl GatewayAuth {
-    /// Derives the keys from the secret in `folder`, creating the secret if there is none.
-    pub(crate) fn open(folder: &Path, hosts: Vec<String>, port: u16) -> Result<Self, CommandError> {
-        let secret = identity::load_or_create(folder)?;
-        let key = blake3::derive_key(KEY_CONTEXT, &secret.seed());
-        let cookie_key = blake3::derive_key("quorate 2026-12 cookies of the gateway", &key);
-        let cookie_name = format!("quorate-{port}-{}", secret.node_id().short());
-        Ok(Self { key: BASE32_NOPAD.encode(&key).to_lowercase(), hosts, cookie_name, cookie_key })
-    }
-
-    pub(crate) fn key(&self) -> &str {
-        &self.key
+impl AccessKey {
+    fn of(key: &[u8; 32]) -> Self {
+        let cookie_key = blake3::derive_key("quorate 2026-12 cookies of the gateway", key);
+        Self { text: BASE32_NOPAD.encode(key).to_lowercase(), cookie_key }
     }
 
     fn signature(&self, session: &str) -> String {
@@ -72,22 +72,61 @@ impl GatewayAuth {
         let expiry_s = session.split_once('.').and_then(|(expiry, _)| expiry.parse::<u64>().ok());
         are_equal(&self.signature(session), signature) && expiry_s > Some(now_s())
     }
+}
 
-    /// Identifies the sender of a request. Returns `None` if it has neither the key nor a valid cookie.
-    fn user(&self, headers: &HeaderMap, peer: Option<&IpAddr>) -> Option<User> {
+/// The access keys, and the host names by which the gateway may be reached.
+#[derive(Debug, Clone)]
+pub(crate) struct GatewayAuth {
+    full: AccessKey,
+    reading: AccessKey,
+    hosts: Vec<String>,
+    /// Unique among the gateways on one host, because browsers ignore the port when they store a cookie.
+    cookie_name: String,
+}
+
+impl GatewayAuth {
+    /// Derives the keys from the secret in `folder`, creating the secret if there is none.
+    pub(crate) fn open(folder: &Path, hosts: Vec<String>, port: u16) -> Result<Self, CommandError> {
+        let secret = identity::load_or_create(folder)?;
+        let key = blake3::derive_key(KEY_CONTEXT, &secret.seed());
+        let reading = AccessKey::of(&blake3::derive_key(READING_KEY_CONTEXT, &key));
+        let cookie_name = format!("quorate-{port}-{}", secret.node_id().short());
+        Ok(Self { full: AccessKey::of(&key), reading, hosts, cookie_name })
+    }
+
+    pub(crate) fn key(&self, rights: Rights) -> &str {
+        &self.access_key(rights).text
+    }
+
+    fn access_key(&self, rights: Rights) -> &AccessKey {
+        match rights {
+            Rights::All => &self.full,
+            Rights::Reading => &self.reading,
+        }
+    }
+
+    fn rights_by(&self, fits: impl Fn(&AccessKey) -> bool) -> Option<Rights> {
+        [Rights::All, Rights::Reading].into_iter().find(|rights| fits(self.access_key(*rights)))
+    }
+
+    /// Identifies the sender of a request. Returns `None` if it has neither a key nor a valid cookie. A key counts before a
+    /// cookie, so that a browser can sign in with either key.
+    fn user(&self, headers: &HeaderMap, peer: Option<&IpAddr>) -> Option<(User, Rights)> {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let cookies = text("cookie").into_iter().flat_map(|text| text.split("; "));
-        let cookie = cookies
+        let session = cookies
             .filter_map(|cookie| cookie.split_once('='))
-            .find(|(name, value)| *name == self.cookie_name && self.is_session(value));
+            .filter(|(name, _)| *name == self.cookie_name)
+            .find_map(|(_, value)| Some((value, self.rights_by(|key| key.is_session(value))?)));
         let bearer = text("authorization")
             .and_then(|text| text.split_once(' '))
             .and_then(|(scheme, key)| scheme.eq_ignore_ascii_case("bearer").then_some(key));
-        let is_known =
-            cookie.is_some() || bearer.is_some_and(|presented| are_equal(&self.key, presented.trim()));
+        let of_key =
+            bearer.and_then(|presented| self.rights_by(|key| are_equal(&key.text, presented.trim())));
+        let rights = of_key.or(session.map(|(_, rights)| rights))?;
         let mut hasher = DefaultHasher::new();
-        (cookie, text(USER_HEADER), peer).hash(&mut hasher);
-        is_known.then(|| User(hasher.finish()))
+        (session.map(|(cookie, _)| cookie), text(USER_HEADER), peer).hash(&mut hasher);
+        Some((User(hasher.finish()), rights))
     }
 
     fn is_allowed_host(&self, host: &str) -> bool {
@@ -97,12 +136,12 @@ impl GatewayAuth {
     }
 
     /// The `Set-Cookie` value for a new session.
-    pub(crate) fn cookie(&self) -> Result<String, ApiError> {
+    pub(crate) fn cookie(&self, rights: Rights) -> Result<String, ApiError> {
         let name = &self.cookie_name;
         let age_s = SESSION_LIFETIME.as_secs();
         let session =
             format!("{}.{}", now_s() + age_s, HEXLOWER.encode(&nonce().map_err(CommandError::Runtime)?));
-        let signature = self.signature(&session);
+        let signature = self.access_key(rights).signature(&session);
         Ok(format!("{name}={session}.{signature}; Path=/; Max-Age={age_s}; HttpOnly; SameSite=Strict"))
     }
 }
@@ -156,8 +195,16 @@ pub(crate) async fn require_key(
     mut request: Request,
     next: Next,
 ) -> Response {
-    if let Some(user) = auth.user(request.headers(), request.extensions().get()) {
+    if let Some((user, rights)) = auth.user(request.headers(), request.extensions().get()) {
+        let only_reads =
+            matches!(*request.method(), Method::GET | Method::HEAD) || request.uri().path() == SESSION_PATH;
+        if rights == Rights::Reading && !only_reads {
+            let error =
+                "this key only reads; ask the cluster's owner for the one that `coordinator open` prints";
+            return ApiError::new(StatusCode::FORBIDDEN, error).into_response();
+        }
         request.extensions_mut().insert(user);
+        request.extensions_mut().insert(rights);
         return next.run(request).await;
     }
     let error = "the key is missing or wrong: open the address that quorate-gateway printed, or send the header \
@@ -172,8 +219,12 @@ mod tests {
     #[test]
     fn only_addresses_and_allowed_names_are_accepted_as_hosts() {
         let hosts = vec!["cluster.example".to_owned()];
-        let auth =
-            GatewayAuth { key: "k".to_owned(), hosts, cookie_name: String::new(), cookie_key: [0; 32] };
+        let auth = GatewayAuth {
+            full: AccessKey::default(),
+            reading: AccessKey::default(),
+            hosts,
+            cookie_name: String::new(),
+        };
         for host in
             ["127.0.0.1:7680", "[::1]:7680", "localhost:1", "localhost", "Cluster.example:80", "10.0.0.7"]
         {

@@ -11,6 +11,7 @@ pub(crate) mod screening;
 use std::{
     collections::BTreeMap,
     io,
+    ops::Range,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
 };
@@ -19,6 +20,7 @@ use axum::http::StatusCode;
 use client::{
     Client,
     exit::CommandError,
+    report_page::PAGE_FILE,
     results_folder::{BALLOTS_FILE, REPORT_FILE, VALUE_FILE},
 };
 use futures_util::{
@@ -46,11 +48,12 @@ const BYTES_MAX: u64 = 4 << 30;
 /// The whole results of a shorter job are fetched at once.
 const OUTLINE_TASKS_MIN: u64 = 64;
 /// The files that clients may request.
-pub(crate) const FILES: [&str; 7] = [
+pub(crate) const FILES: [&str; 8] = [
     "value.txt",
     "report.json",
     "ballots.json",
     "certificate.quorate",
+    PAGE_FILE,
     Remainder::BOUNDS_FILE,
     Remainder::JOB_FILE,
     Remainder::STATEMENTS_FILE,
@@ -74,6 +77,8 @@ pub(crate) struct CachedResult {
     pub(crate) folder: PathBuf,
     pub(crate) conclusion: Conclusion,
     pub(crate) subject: JobSubject,
+    /// The runs of lines whose statements are not proven and count as true, numbered from 0.
+    pub(crate) presumed_lines: Arc<[Range<u64>]>,
     depth: ResultDepth,
     pub(crate) screening: Option<Arc<ScreeningSummary>>,
     report_index: Arc<OnceCell<Arc<ReportIndex>>>,
@@ -221,6 +226,7 @@ impl ResultCache {
                 folder,
                 conclusion: written.conclusion,
                 subject: written.subject,
+                presumed_lines: written.presumed_lines.into(),
                 depth,
                 screening,
                 report_index: Arc::default(),

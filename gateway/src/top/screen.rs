@@ -77,7 +77,8 @@ impl ScreenLine {
 fn fitted(text: &str, columns: usize) -> String {
     let mut cell = String::new();
     let mut left = columns;
-    for character in text.chars().filter(|character| !character.is_control()) {
+    for character in cli::output::with_visible_marks(text).chars().filter(|character| !character.is_control())
+    {
         let Some(rest) = left.checked_sub(character.width().unwrap_or(0)) else { break };
         cell.push(character);
         left = rest;

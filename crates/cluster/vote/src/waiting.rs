@@ -240,7 +240,7 @@ fn waits_for_distinct(index: u64, axis: Axis, workers: &[&Worker]) -> String {
 
 /// The message for a task on which every connected worker has already been asked.
 fn waits_for_more(index: u64, workers: usize, tally: &Tally) -> String {
-    let more = match tally.vacant_seats() {
+    let more = match tally.workers_needed() {
         1 => "another worker".to_owned(),
         vacant => format!("{vacant} more workers"),
     };

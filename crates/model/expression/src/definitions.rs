@@ -14,9 +14,10 @@ use crate::{
     grammar::binding::definition,
     grammar::scope::{NameMeaning, NameScope, OuterNames},
     grammar::token::{expected, rest, starts_with_keyword},
+    left_out_ends,
     limits::{EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX},
     running::{run_in, run_without_hints},
-    statement::written_statement,
+    value_table::table_or_statement,
 };
 
 const SEPARATOR: &str = ": ";
@@ -137,6 +138,20 @@ impl Definitions {
         Ok(CompletedLine { statement: Cow::Owned(statement), line_start })
     }
 
+    /// Returns the [notes on ranges](left_out_ends) for a line that follows the first `count` definitions.
+    #[must_use]
+    pub fn left_out_ends(&self, line: &str, count: usize) -> Vec<String> {
+        let earlier = EarlierDefinitions { all: self, count };
+        left_out_ends::notes_in(line, self.dialect, NameScope::within(&earlier))
+    }
+
+    /// Returns the name that the last definition has defined.
+    #[must_use]
+    pub fn last_name(&self) -> Option<&str> {
+        let last = self.lines.len().checked_sub(1)?;
+        self.by_name.iter().find(|(_, indices)| indices.last() == Some(&last)).map(|(name, _)| &**name)
+    }
+
     fn used_by(&self, line: &str, count: usize) -> Result<BTreeSet<usize>, ParseError> {
         let mut used = BTreeSet::new();
         let has_name = || line.bytes().any(|byte| byte.is_ascii_alphabetic() || byte == b'_');
@@ -145,7 +160,7 @@ impl Definitions {
         }
         let earlier = EarlierDefinitions { all: self, count };
         let (_, state) =
-            run_without_hints(line, self.dialect, NameScope::within(&earlier), written_statement);
+            run_without_hints(line, self.dialect, NameScope::within(&earlier), table_or_statement);
         let mut pending = state.scope.used_outer;
         let mut bytes = line.len();
         while let Some(index) = pending.pop() {

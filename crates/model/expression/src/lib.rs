@@ -48,14 +48,17 @@ mod error;
 mod folding;
 mod forecast;
 mod grammar;
+pub mod guide;
 mod headers;
 pub mod hints;
 mod history;
 mod inlining;
 mod integers;
+pub mod left_out_ends;
 pub mod library;
 pub mod limits;
 mod parts;
+mod presumption;
 mod running;
 mod scan;
 mod scan_source;
@@ -64,6 +67,7 @@ mod statement;
 mod syntax;
 mod tree;
 pub mod typed;
+mod value_table;
 
 pub use self::{
     continuation::{SearchPlace, SearchRest},
@@ -74,6 +78,7 @@ pub use self::{
     forecast::{ExpectedScan, OPEN_SIDE_SPAN, StatementSharing, sharing_of},
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
+    presumption::AssertedParts,
     scan::{
         ComparedValue, Gate, Goal, KernelObstacle, Passes, RunningSum, RunningSums, SMALL_VALUE_MAX, Scan,
         Search, Sieving, Table, TableKind, TableRead,
@@ -86,6 +91,7 @@ pub use self::{
         Values, split_last_operand,
     },
     tree::{StatementTree, TreeRoot},
+    value_table::{TableRows, ValueTable},
 };
 use self::{
     grammar::{check_variable, complete_expression, scope::NameScope},

@@ -13,3 +13,6 @@ pub const RADIX_LITERAL_BITS_MAX: usize = 16 * 1024;
 /// How deeply `%` reaches into dividends that hold further such remainders. These levels come on top of
 /// [`EXPRESSION_DEPTH_MAX`].
 pub const REMAINDER_DEPTH_MAX: usize = 8;
+
+/// The most rows of a table of values.
+pub const TABLE_ROWS_MAX: usize = 1_000_000;

@@ -1,6 +1,7 @@
 //! Writes the final value of a job, in one of a few forms, and counts its answers.
 
 use std::{
+    borrow::Cow,
     fmt::{self, Write as _},
     io::{self, Write},
 };
@@ -39,6 +40,39 @@ pub(crate) enum AnswerClass {
     Value,
     Refused,
     Undecided,
+}
+
+/// One line of a value of the form [`ValueForm::Answers`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AnsweredLine<'l> {
+    /// With the definitions that it uses.
+    pub question: Cow<'l, str>,
+    pub answer: &'l str,
+    pub note: Option<&'l str>,
+    /// Present if the answer is neither proof nor disproof.
+    pub open: Option<OpenAnswer>,
+}
+
+impl AnsweredLine<'_> {
+    /// Returns the answer in words that do not mislead.
+    #[must_use]
+    pub fn shown_answer(&self) -> Cow<'_, str> {
+        match &self.open {
+            Some(OpenAnswer { lead, finding, .. }) if lead != finding => format!("{lead}: {finding}").into(),
+            _ => self.answer.into(),
+        }
+    }
+}
+
+/// What an answer that is neither proof nor disproof means for its statement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OpenAnswer {
+    /// The words to lead with: the answer itself, or `undecided`.
+    pub lead: String,
+    /// What the workers have found. Only the sides of equations are said to agree.
+    pub finding: String,
+    /// Whether the statement counts as true.
+    pub is_presumed: bool,
 }
 
 /// Writes a job's value to `out` and updates `counts`.

@@ -43,6 +43,9 @@ pub struct JobReport {
     pub failed: u64,
     /// The number of tasks that were disputed at any time.
     pub disputes: u64,
+    /// The workers that signed an accepted digest, by their keys.
+    #[serde(default)]
+    pub supporters: Vec<SupporterReport>,
     /// The workers that voted against an accepted digest.
     pub dissenters: Vec<DissenterReport>,
     /// The workers that the policy asked to vote, and whose answers were not all compared.
@@ -50,6 +53,9 @@ pub struct JobReport {
     pub unchecked_workers: Vec<UncheckedWorker>,
     /// The number of acknowledged corrections.
     pub corrections: u64,
+    /// When the job was submitted, by the coordinator's clock, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub submitted_ms: Option<u64>,
     /// The time from submission to the end of the job.
     pub elapsed_s: f64,
     /// The total computing time of all replicas, excluding audits.
@@ -102,6 +108,17 @@ pub struct AuditsReport {
     /// The total time that recomputing would have taken in place of each audit, estimated from the provers'
     /// times.
     pub recomputing_s: f64,
+}
+
+/// A worker that signed an accepted digest of the job, for its own computation or for an audit.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SupporterReport {
+    pub name: String,
+    /// The worker's key, in hexadecimal.
+    pub worker: String,
+    pub operator: String,
+    /// The number of these tasks.
+    pub tasks: u64,
 }
 
 /// A worker that dissented in the job.

@@ -60,7 +60,18 @@ pub struct Conclusion {
     /// Present if searches are unfinished: what the first few of them have settled.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bounds: Vec<SearchBound>,
+    /// Present if every expression has an accepted answer, and the kind is `undecided`: the words to lead with. They are
+    /// what is known, such as `agrees to 100 digits`, or `undecided` where that would mislead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lead: Option<String>,
+    /// Present with `lead`: whether every unproven statement counts as true. Such a statement asserts only equations that
+    /// agree to all the digits that were asked for, and probable primes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub presumed: Option<bool>,
 }
+
+/// The [lead](Conclusion::lead) of an answer whose own words would mislead.
+pub const UNDECIDED_LEAD: &str = "undecided";
 
 /// The part of its range that an unfinished search has settled without a gap. It says nothing about the rest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,6 +126,8 @@ impl Conclusion {
             hits: None,
             program: None,
             bounds: Vec::new(),
+            lead: None,
+            presumed: None,
         }
     }
 
@@ -127,7 +140,8 @@ impl Conclusion {
             self.remarks.push(format!("and {} more remarks", dropped.len()));
         }
         let of_bounds = self.bounds.iter_mut().map(|bound| &mut bound.sentence);
-        for text in self.remarks.iter_mut().chain([&mut self.sentence]).chain(of_bounds) {
+        for text in self.remarks.iter_mut().chain([&mut self.sentence]).chain(of_bounds).chain(&mut self.lead)
+        {
             let mut characters = text.chars().map(|sign| if sign.is_control() { ' ' } else { sign });
             let mut line: String = characters.by_ref().take(CONCLUSION_CHARS_MAX).collect();
             line.extend(characters.next().map(|_| '…'));

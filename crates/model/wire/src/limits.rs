@@ -468,3 +468,12 @@ pub const ACTIVITY_HOURS_MAX: usize = 48;
 pub const ACTIVITY_JOBS_MAX: usize = 10;
 /// The maximum number of faulty units in a worker's status.
 pub const FAULTY_UNITS_LISTED_MAX: usize = 16;
+
+/// `report.html` carries a certificate of up to this size.
+pub const CARRIED_CERTIFICATE_BYTES_MAX: u64 = 64 * 1024 * 1024;
+/// The maximum size of a `report.html` that is verified. That leaves room for base64, and for a copy in UTF-16.
+pub const REPORT_PAGE_BYTES_MAX: u64 = 4 * CARRIED_CERTIFICATE_BYTES_MAX;
+/// `report.html` shows at most this many lines of a value.
+pub const REPORTED_LINES_MAX: usize = 1000;
+/// It shows at most this many bytes of a value, and as many of its questions.
+pub const REPORTED_VALUE_BYTES_MAX: usize = 4 * 1024 * 1024;

@@ -1,10 +1,13 @@
 //! Provides print macros that tolerate a closed pipe. If the reader exits early, as `head` does, the standard
 //! macros panic, whereas these let the command finish with its own exit code.
 //! `#[macro_use] extern crate cli` shadows the standard macros with them.
+//!
+//! The macros also make the marks visible that change the direction of text, since much of what they print is users' text.
 
 use std::{
+    borrow::Cow,
     fmt,
-    io::{self, Write as _},
+    io::{self, IsTerminal as _, Write as _},
     process::ExitCode,
     sync::OnceLock,
 };
@@ -43,15 +46,53 @@ macro_rules! eprintln {
 
 /// Implements the `print!` and `println!` macros.
 pub fn print(text: fmt::Arguments<'_>) {
-    if is_open() {
-        record_write(io::stdout().write_fmt(text));
+    let mut out = VisibleMarks { out: io::stdout().lock(), result: Ok(()) };
+    if is_open() && fmt::write(&mut out, text).is_err() {
+        record_write(out.result);
+    }
+}
+
+/// Prints a line of data that a script may read. It stays as it is, unless standard output is a terminal.
+pub fn print_data(line: &str) {
+    if io::stdout().is_terminal() {
+        crate::println!("{line}");
+    } else if is_open() {
+        record_write(writeln!(io::stdout(), "{line}"));
+    }
+}
+
+/// Returns whether `sign` changes the direction of the text around it.
+fn is_direction_mark(sign: char) -> bool {
+    matches!(sign, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// Writes each direction mark as an escape such as `\u202e`. In a string of JSON or TOML, the escape means the same.
+#[must_use]
+pub fn with_visible_marks(text: &str) -> Cow<'_, str> {
+    if text.is_ascii() || !text.contains(is_direction_mark) {
+        return Cow::Borrowed(text);
+    }
+    let escaped = |sign: char| format!("\\u{:04x}", u32::from(sign));
+    text.chars().map(|sign| if is_direction_mark(sign) { escaped(sign) } else { sign.into() }).collect()
+}
+
+/// Writes text as [`with_visible_marks`] does, and keeps the error.
+struct VisibleMarks {
+    out: io::StdoutLock<'static>,
+    result: io::Result<()>,
+}
+
+impl fmt::Write for VisibleMarks {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.result = self.out.write_all(with_visible_marks(text).as_bytes());
+        if self.result.is_ok() { Ok(()) } else { Err(fmt::Error) }
     }
 }
 
 /// Implements the `eprintln!` macro.
 pub fn tell(text: fmt::Arguments<'_>) {
     let line = format!("{text}\n");
-    let _ = io::stderr().write_all(secret::redact(&line).as_bytes());
+    let _ = io::stderr().write_all(with_visible_marks(&secret::redact(&line)).as_bytes());
 }
 
 /// Returns whether standard output still accepts output. A command that prints indefinitely must check this

@@ -6,6 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use cli::output::with_visible_marks;
 use indicatif::{ProgressBar, ProgressStyle};
 use wire::{
     status::{JobProgress, JobState, format_estimate},
@@ -57,8 +58,8 @@ impl Display {
                 let bar = bar.get_or_insert_with(|| new_bar(progress));
                 set_style(bar, progress);
                 bar.set_position(u64::from(progress.permille));
-                bar.set_message(describe(progress));
-                bar.set_prefix(search_line(progress));
+                bar.set_message(with_visible_marks(&describe(progress)).into_owned());
+                bar.set_prefix(with_visible_marks(&search_line(progress)).into_owned());
             }
             DisplayMode::Lines { last, next_line_at, running } => {
                 let now = Instant::now();

@@ -38,11 +38,14 @@ pub mod reach;
 pub mod ready_made;
 mod recorder;
 pub mod report;
+pub mod report_page;
 mod result;
 pub mod results_folder;
 mod standby;
 mod submission;
 pub mod summary;
+pub mod unproven;
+pub mod value_table;
 pub mod verdicts;
 
 pub use kinds::{digit_list, digits_request, runs};
@@ -273,7 +276,7 @@ enum Attendance {
     Leaves,
     /// It waits for the result, and may fetch it again later.
     Follows,
-    /// It waits for the answer, and never fetches it later. The job is a question.
+    /// It waits for the answer, and its leaving stops the job. The job is a question.
     Asks,
 }
 
@@ -709,9 +712,9 @@ impl Client {
         &self,
         text: &str,
         file: Option<Bytes>,
-        show: impl FnMut(&JobProgress),
+        mut show: impl FnMut(&JobProgress),
     ) -> Result<(JobId, JobProgress, ResultStream), CommandError> {
-        self.run_for(0, text, file, Attendance::Follows, show).await
+        self.run_for(0, text, file, Attendance::Follows, |_, progress| show(progress)).await
     }
 
     async fn run_for(
@@ -720,12 +723,12 @@ impl Client {
         text: &str,
         file: Option<Bytes>,
         attendance: Attendance,
-        show: impl FnMut(&JobProgress),
+        mut show: impl FnMut(JobId, &JobProgress),
     ) -> Result<(JobId, JobProgress, ResultStream), CommandError> {
         let (job, stream) =
             self.submit_with(user, text, file, nonce().map_err(CommandError::Runtime)?, attendance).await?;
         let mut updates = ProgressStream { stream };
-        let progress = updates.until_finished(show).await?;
+        let progress = updates.until_finished(|progress| show(job, progress)).await?;
         Ok((
             job,
             progress,

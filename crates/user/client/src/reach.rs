@@ -47,6 +47,8 @@ pub struct Reach {
 pub const ADDRESS_FILE: &str = "address";
 /// Name of the file that holds a gateway's URL, including its access key.
 pub const GATEWAY_ADDRESS_FILE: &str = "address";
+/// Name of the file that holds a gateway's URL with the key that only reads.
+pub const GATEWAY_READING_ADDRESS_FILE: &str = "read-only-address";
 
 /// Returns `given`, or else the coordinator's default state directory.
 pub fn coordinator_dir(given: Option<&Path>) -> PathBuf {

@@ -1,9 +1,9 @@
-//! Writes a job's results directory atomically: the value, the report, the ballots, the certificate, and a
-//! program's output files.
+//! Writes a job's results directory atomically: the value, the report, the ballots, the certificate, the page for
+//! readers, and a program's output files.
 //!
 //! The files are written to a sibling directory, which is renamed when it is complete. An earlier result is
 //! moved aside, and the user is informed. A directory that holds anything else is never touched. The value is
-//! written as soon as it is decided. Later ballots change only the report, the ballots and the certificate,
+//! written as soon as it is decided. Later ballots change only the report, the ballots, the certificate and the page,
 //! which are then replaced. Each stage that the job has added gets a directory of its own (`stages.rs`).
 
 pub mod certificate;
@@ -15,6 +15,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, File},
     io::{BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write},
+    ops::Range,
     path::{Path, PathBuf},
 };
 
@@ -40,7 +41,10 @@ use wire::{
 };
 
 use super::{Client, ResultStream, certificate::CertificateStream, result::ListedOutcome};
-use crate::exit::CommandError;
+use crate::{
+    exit::CommandError,
+    report_page::{PAGE_FILE, ResultPage},
+};
 pub(crate) use stages::stage_dir;
 
 /// A directory counts as a results directory only if it contains this file.
@@ -80,6 +84,8 @@ pub struct WrittenResults {
     pub value_form: ValueForm,
     /// The number of answers of each class. All zero unless the value is a list of answers.
     pub counts: AnswerCounts,
+    /// The runs of lines whose statements are not proven and count as true, numbered from 0.
+    pub presumed_lines: Vec<Range<u64>>,
     /// Whether a part of the output of the user's code was refused.
     pub has_failed_items: bool,
     /// The first answers that are false or refused.
@@ -238,6 +244,7 @@ pub async fn collect(
     let reading = assembler.reading(&mut value).map_err(failed)?;
     let assessment = assembler.assessment();
     let remainder = assembler.remainder();
+    let presumed_lines = assembler.presumed_lines();
     let counts = assembler.finish(&mut value).map_err(failed)?;
     let value_form = plan.value_form();
     let has_failed_items = plan.may_have_failed_items() && counts.refused > 0;
@@ -269,6 +276,8 @@ pub async fn collect(
     if let Some(certificate) = certificate {
         certificate.finish().await?;
     }
+    let source = PageSource { client, plan, job_text: &stream.text, value_folder: partial.path() };
+    source.write(&report, &conclusion, partial.path()).map_err(failed)?;
     let stage_readings = stages::write_values(partial.path(), &stream.text, plan, &of_stages)?;
     let stages = stages::write_votes(partial.path(), plan, stream.stage_reports, &stage_readings, &value)?;
     if outcomes_at.is_some() {
@@ -282,6 +291,7 @@ pub async fn collect(
         reading,
         report,
         counts,
+        presumed_lines,
         has_failed_items,
         first_failing,
         value,
@@ -295,6 +305,30 @@ pub async fn collect(
         stage_readings,
         outcomes_at,
     })
+}
+
+/// What the page of a result shows beside the report.
+struct PageSource<'s> {
+    client: &'s Client,
+    plan: &'s Plan,
+    job_text: &'s str,
+    value_folder: &'s Path,
+}
+
+impl PageSource<'_> {
+    /// Writes the page into `folder`, which has the certificate.
+    fn write(&self, report: &JobReport, conclusion: &Conclusion, folder: &Path) -> std::io::Result<()> {
+        let page = ResultPage {
+            plan: self.plan,
+            job_text: self.job_text,
+            report,
+            conclusion,
+            coordinator: self.client.coordinator(),
+            value: &self.value_folder.join(VALUE_FILE),
+            certificate: &folder.join(CERTIFICATE_FILE),
+        };
+        page.write(&folder.join(PAGE_FILE))
+    }
 }
 
 fn without_bound(job: JobId) -> CommandError {
@@ -433,6 +467,8 @@ pub async fn finalise(
     let conclusion = conclude(&written.reading, &written.value, &pending.report.vote_ending());
     let report = pending.write(&conclusion, create(partial.path(), REPORT_FILE)?).map_err(failed)?;
     let stage_reports = std::mem::take(&mut stream.stage_reports);
+    let job_text = std::mem::take(&mut stream.text);
+    let grown = stream.take_plan(plan)?;
     // The rest of the stream is the outcomes, which are already on disk.
     drop(stream);
     let path = partial.path().join(CERTIFICATE_FILE);
@@ -446,9 +482,11 @@ pub async fn finalise(
     }
     let stages =
         stages::write_votes(partial.path(), plan, stage_reports, &written.stage_readings, &written.value)?;
+    let source = PageSource { client, plan: &grown, job_text: &job_text, value_folder: folder };
+    source.write(&report, &conclusion, partial.path()).map_err(failed)?;
     // Each rename is atomic, and both the old and the new files are valid for the value.
     for dir in stages::dirs(Path::new(""), plan).take(stages.len()).chain([PathBuf::new()]) {
-        let files = [CERTIFICATE_FILE, BALLOTS_FILE, REPORT_FILE].map(|name| dir.join(name));
+        let files = [CERTIFICATE_FILE, BALLOTS_FILE, PAGE_FILE, REPORT_FILE].map(|name| dir.join(name));
         for file in files.iter().filter(|file| partial.path().join(file).exists()) {
             rename(&partial.path().join(file), &folder.join(file)).map_err(failed)?;
         }

@@ -12,7 +12,7 @@ use record::report::{AuditsReport, Dissent, DissenterReport, JobReport};
 use serde_json::{Value, json};
 use user_files::kinds::run_outputs::OUTPUTS_DIR;
 use wire::{
-    conclusion::{Conclusion, ConclusionKind},
+    conclusion::{Conclusion, ConclusionKind, UNDECIDED_LEAD},
     history::RETIRED_RESULT_FIELD,
     ids::JobId,
     status::JobState,
@@ -266,9 +266,11 @@ fn value_text(written: &WrittenResults) -> String {
 
 /// Returns whether the conclusion has the whole of a value of one line. It shortens a longer line, or leaves it out.
 fn is_in_conclusion(line: &str, written: &WrittenResults) -> bool {
-    let Conclusion { kind, sentence, .. } = &written.conclusion;
+    let Conclusion { kind, sentence, lead, .. } = &written.conclusion;
     match written.value_form {
         ValueForm::Outcome => false,
+        // The sentence has the answer in words that do not mislead.
+        ValueForm::Answers { .. } if lead.as_deref() == Some(UNDECIDED_LEAD) => true,
         // The other columns are the question and its note.
         ValueForm::Answers { .. } => line.split(COLUMN_GAP).next().is_some_and(|it| sentence.contains(it)),
         _ => *kind == ConclusionKind::Value && sentence.contains(line),
@@ -290,7 +292,8 @@ fn audits_text(audits: &AuditsReport) -> String {
 }
 
 /// Says what a dissenter did, and where it first went wrong.
-fn dissenter_text(dissenter: &DissenterReport) -> String {
+#[must_use]
+pub fn dissenter_text(dissenter: &DissenterReport) -> String {
     let DissenterReport { name, worker, operator, dissents, corrected, equivocations, .. } = dissenter;
     let mut deeds = Vec::new();
     if *dissents > 0 {

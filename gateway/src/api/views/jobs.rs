@@ -50,6 +50,7 @@ pub(super) fn has_ended_badly(job: &JobStatus) -> bool {
     match job.progress.state {
         JobState::Incomplete => true,
         JobState::Abandoned => false,
+        _ if job.conclusion.as_ref().is_some_and(|conclusion| conclusion.presumed == Some(true)) => false,
         _ => !matches!(kind, None | Some(ConclusionKind::Holds | ConclusionKind::Value)),
     }
 }

@@ -116,6 +116,16 @@ impl Tally {
         wanted.min(self.rules.seats_max.saturating_sub(self.outstanding_count()))
     }
 
+    /// The fewest further workers that can decide the task. If they all agree, a quorum does without the other seats.
+    pub(crate) fn workers_needed(&self) -> u32 {
+        let vacant = self.vacant_seats();
+        if self.was_disputed() || self.trial().is_some() || !self.is_open() {
+            return vacant;
+        }
+        let asked = self.cast_count() + self.awaited_seats();
+        vacant.min(self.rules.acceptance.quorum.saturating_sub(asked).max(1))
+    }
+
     fn seats_to_fill(&self) -> u32 {
         let awaited = self.awaited_seats();
         let free = self.seats.saturating_sub(self.cast_count() + awaited);

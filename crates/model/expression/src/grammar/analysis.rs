@@ -57,7 +57,7 @@ pub(super) fn limit(input: &mut ParserInput<'_>, kind: LimitKind, start: usize) 
     enter(input)?;
     let (name, _) = new_name(input)?;
     take_token(input, "in".len());
-    let LimitBounds { first, end, includes_end } = bounds(input)?;
+    let LimitBounds { first, end, includes_end } = bounds(input, kind)?;
     input.state.scope.bind_variable(name);
     let body = filtered_body(input, kind)?;
     close(input)?;
@@ -73,7 +73,8 @@ struct LimitBounds {
     includes_end: bool,
 }
 
-fn bounds(input: &mut ParserInput<'_>) -> Parsed<LimitBounds> {
+fn bounds(input: &mut ParserInput<'_>, kind: LimitKind) -> Parsed<LimitBounds> {
+    let start = input.current_token_start();
     if rest(input).starts_with(['[', '{']) {
         return expected_because(input, ErrorCause::Explained, "a range without brackets, as in `0..1`");
     }
@@ -82,12 +83,15 @@ fn bounds(input: &mut ParserInput<'_>) -> Parsed<LimitBounds> {
     let dots = if includes_end { "..=" } else { ".." };
     let dots_start = input.current_token_start();
     require_because(input, dots, ErrorCause::InHeader, "an operator, `..` or `..=`")?;
-    let end = if is_open_end(input, rest(input)) { None } else { Some(numeric_part(input)?.expression) };
+    let end = if is_open_end(input, rest(input)) { None } else { Some(numeric_part(input)?) };
+    if let Some(end) = end.as_ref().filter(|_| !includes_end && kind != LimitKind::Integral) {
+        input.state.note_left_out_end(start, end);
+    }
     if includes_end && end.is_none() {
         let span = dots_start..dots_start + dots.len();
         return fail_because(ErrorCause::Explained, span, END_IS_MISSING.to_owned());
     }
-    Ok(LimitBounds { first, end, includes_end })
+    Ok(LimitBounds { first, end: end.map(|end| end.expression), includes_end })
 }
 
 /// Parses `if filter: body`, or `: body`. A filter becomes an `if` around the body, and so is a level of nesting.

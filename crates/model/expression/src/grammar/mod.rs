@@ -34,7 +34,7 @@ use self::{
 };
 use super::{
     Dialect, ErrorKind, Expression, IterationResult, LimitKind, LogicFormula, NamedConstant, PostfixStep,
-    Reducer, Term,
+    Reducer, Slot, Term,
 };
 use crate::{
     error::ErrorCause,
@@ -43,6 +43,10 @@ use crate::{
 
 /// The tokens that can start an operand, for error messages.
 pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
+
+pub(crate) const TABLE: &str = "table";
+pub(crate) const WHOLE_QUESTION: &str =
+    "a table must be a whole question, as in `table(n in 1..=10: n^2)`, or the only expression of a file";
 
 /// The parser state, which accumulates the expression.
 #[derive(Debug)]
@@ -61,6 +65,19 @@ pub(super) struct ExpressionBuilder<'t> {
     pub(super) token_end: usize,
     pub(super) steps: Vec<PostfixStep>,
     formulas: Vec<LogicFormula>,
+    pub(crate) ranges_without_end: Vec<RangeWithoutEnd>,
+    /// The variable whose uses are recorded.
+    pub(crate) watched: Option<Slot>,
+    pub(crate) watched_uses: Vec<Range<usize>>,
+}
+
+/// A range of integers that leaves its end out.
+#[derive(Debug)]
+pub(crate) struct RangeWithoutEnd {
+    /// The offset of the range in the source.
+    pub(crate) start: usize,
+    pub(crate) end: Expression,
+    pub(crate) end_span: Range<usize>,
 }
 
 impl<'t> ExpressionBuilder<'t> {
@@ -76,7 +93,16 @@ impl<'t> ExpressionBuilder<'t> {
             token_end: 0,
             steps: Vec::new(),
             formulas: Vec::new(),
+            ranges_without_end: Vec::new(),
+            watched: None,
+            watched_uses: Vec::new(),
         }
+    }
+
+    /// Records that the range of integers at the offset `start` leaves out this `end`.
+    fn note_left_out_end(&mut self, start: usize, end: &NumericPart) {
+        let range = RangeWithoutEnd { start, end: end.expression.clone(), end_span: end.span.clone() };
+        self.ranges_without_end.push(range);
     }
 
     /// Returns the expression built so far and starts a new one.
@@ -291,7 +317,12 @@ fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
     }
     take_token(input, name.len());
     match meaning {
-        Some(NameMeaning::Variable(slot)) => Ok(push_value(input, PostfixStep::Variable(slot), start)),
+        Some(NameMeaning::Variable(slot)) => {
+            if input.state.watched == Some(slot) {
+                input.state.watched_uses.push(start..start + name.len());
+            }
+            Ok(push_value(input, PostfixStep::Variable(slot), start))
+        }
         Some(NameMeaning::Function(function)) => form::apply(input, name, function, start),
         None if input.state.dialect.has_analysis() => built_in_with_analysis(input, name, start),
         None => built_in(input, name, start),
@@ -347,6 +378,8 @@ fn unknown_name(input: &ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
         format!("`{shown}` cannot call itself; repeat with `iterate`, `sum` or `product`")
     } else if name == "find" && is_at_range(input) {
         "`find` may only stand at the start; within a statement write `exists(n in 1..=9: …)`".to_owned()
+    } else if name == TABLE && is_range_call(input) {
+        return fail_because(ErrorCause::Explained, start..start + name.len(), WHOLE_QUESTION.to_owned());
     } else if input.state.dialect.has_searches() && values::LIST_WORDS.contains(&name) {
         let message =
             format!("`{name}` is no value, and may only follow `in`, as in `sum(d in {name}(12): d)`");

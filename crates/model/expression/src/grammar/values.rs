@@ -50,8 +50,8 @@ pub(crate) fn values(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(
 }
 
 fn range(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(Values, BoundSpans)> {
+    let start = input.current_token_start();
     if input.state.dialect.has_analysis() && rest(input).starts_with("..") {
-        let start = input.current_token_start();
         let message = "this range needs a start; only the one variable of `integral`, `sum` and `product` may go without";
         return fail_because(ErrorCause::Explained, start..start + "..".len(), message.to_owned());
     }
@@ -79,6 +79,9 @@ fn range(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(Values, Boun
         return Ok((Values::Open { first: first.expression }, BoundSpans { first: first.span, end: span }));
     }
     let end = numeric_part(input)?;
+    if !includes_end {
+        input.state.note_left_out_end(start, &end);
+    }
     let values = Values::Range { first: first.expression, end: end.expression, includes_end };
     Ok((values, BoundSpans { first: first.span, end: end.span }))
 }

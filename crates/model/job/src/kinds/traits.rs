@@ -45,7 +45,7 @@ use crate::{
     file::{JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter},
     policy::{AuditMethod, Policy, TaskMethods},
     screening::{ScreeningFindings, ScreeningPeriod},
-    value::{ValueForm, ValueWriter},
+    value::{AnsweredLine, ValueForm, ValueWriter},
 };
 
 /// The job file table of one kind. The table has the same name as the kind.
@@ -218,6 +218,11 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
     /// Says what the job asks, for display.
     fn subject(&self) -> JobSubject {
         JobSubject::default()
+    }
+
+    /// Reads the first lines of a value that is a list of answers.
+    fn answered_lines<'l>(&'l self, _value: &'l str) -> Box<dyn Iterator<Item = AnsweredLine<'l>> + 'l> {
+        Box::new(std::iter::empty())
     }
 
     /// Returns the work of a task in the job's own unit, for rates.
@@ -513,6 +518,11 @@ pub(crate) trait Assembler: fmt::Debug {
     /// Returns the assessment after the last task. A job has one if and only if it has [`ValueForm::Assessment`].
     fn assessment(&self) -> Option<Box<dyn Assessment>> {
         None
+    }
+
+    /// Returns the runs of lines whose statements are not proven and count as true, numbered from 0.
+    fn presumed_lines(&self) -> Vec<Range<u64>> {
+        Vec::new()
     }
 
     /// Returns what is left after the last task, if an unfinished search has a bound.

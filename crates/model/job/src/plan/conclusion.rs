@@ -58,6 +58,8 @@ impl OutcomeReading {
                     _ => (ConclusionKind::PartlyFailed, "partly failed"),
                 };
                 conclusion.kind = kind;
+                conclusion.lead = None;
+                conclusion.presumed = None;
                 conclusion.sentence = format!("{word}: {gap}");
                 if is_led_by_bound(&conclusion) {
                     conclusion.remarks.insert(0, gap);

@@ -34,7 +34,7 @@ use crate::{
 
 pub use crate::{
     kinds::traits::Remainder,
-    value::{AnswerCounts, ValueForm},
+    value::{AnswerCounts, AnsweredLine, OpenAnswer, ValueForm},
 };
 pub use conclusion::{OutcomeReading, VoteEnding, unknown_conclusion};
 pub use replay::{StageCheck, StageReplay};
@@ -291,6 +291,11 @@ impl Plan {
     #[must_use]
     pub fn subject(&self) -> JobSubject {
         self.tasks.subject()
+    }
+
+    /// Reads the first lines of a value of the form [`ValueForm::Answers`]. Any other form has no such line.
+    pub fn answered_lines<'l>(&'l self, value: &'l str) -> impl Iterator<Item = AnsweredLine<'l>> {
+        self.tasks.answered_lines(value)
     }
 
     /// Returns the work of a task in the job's own unit, for rates.

@@ -182,6 +182,13 @@ impl<'p> ResultAssembler<'p> {
         self.assembler.remainder()
     }
 
+    /// Returns the runs of lines whose statements are not proven and count as true, numbered from 0. Call it after
+    /// [`ResultAssembler::reading`].
+    #[must_use]
+    pub fn presumed_lines(&self) -> Vec<Range<u64>> {
+        self.assembler.presumed_lines()
+    }
+
     /// Writes the rest of the value, and returns what the outcomes say. The remaining tasks count as undecided.
     ///
     /// # Errors

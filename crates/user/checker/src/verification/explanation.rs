@@ -3,7 +3,7 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use client::{headline::conclusion_text, report::listed, summary};
+use client::{headline::conclusion_text, report::listed, summary, unproven::unproven_claims};
 use job::policy::Mode;
 use record::certificate::{Cosigners, Findings, WorkerFindings};
 use serde::Serialize;
@@ -17,6 +17,7 @@ use wire::{
 
 use super::{
     CertificateCheck, Compared, OutputFiles, PlainReport, ProvenAssessment, SampleReport, VersionChanges,
+    report_page,
 };
 
 /// The maximum number of workers listed individually.
@@ -61,6 +62,10 @@ impl CertificateCheck {
             "assumes": assumptions(self),
             "does_not_prove": self.limits(),
         });
+        if let Some(excerpt) = &self.excerpt {
+            object["report"] = json!(excerpt);
+            object["report"]["caveat"] = json!(report_page::UNCHECKED_TEXT);
+        }
         if let Some(proven) = &self.assessment {
             object[proven.assessment.json_key()] = assessment_to_json(proven);
         }
@@ -68,17 +73,7 @@ impl CertificateCheck {
     }
 
     fn limits(&self) -> Vec<&'static str> {
-        let mut limits = LIMITS.to_vec();
-        if self.is_screening {
-            limits[0] = SCREENING_LIMIT;
-        }
-        if !self.conclusion.bounds.is_empty() {
-            limits.insert(0, "that a search has no further hit or counterexample beyond its bound");
-            if self.findings.over.is_none() {
-                limits.insert(1, "that no worker has objected since: the job was still running");
-            }
-        }
-        limits
+        unproven_claims(&self.conclusion, self.is_screening, self.findings.over.is_none())
     }
 
     pub fn headline(&self) -> String {
@@ -115,7 +110,10 @@ impl CertificateCheck {
     }
 
     pub fn to_text(&self) -> String {
-        let mut text = conclusion_text(&self.conclusion) + &self.headline() + "\n";
+        let mut text = conclusion_text(&self.conclusion);
+        text.extend(
+            self.excerpt.iter().flat_map(report_page::lines).chain([self.headline()]).map(|line| line + "\n"),
+        );
         // Writing to a string cannot fail.
         for ExplanationSection { title, sentences } in self.sections() {
             let _ = writeln!(text, "{title}:");
@@ -158,8 +156,11 @@ fn not_proven(verified: &CertificateCheck) -> Vec<String> {
     let unchecked_drops = (verified.findings.unchecked_drops > 0)
         .then(|| "that the dropped tasks were not needed: the certificate holds no outcomes".to_owned());
     let unanswered = verified.plain.as_ref().and_then(PlainReport::omission);
-    uncompared
+    let visible_text =
+        verified.excerpt.as_ref().map(|_| "that the report's visible text is right".to_owned());
+    visible_text
         .into_iter()
+        .chain(uncompared)
         .chain(unchecked_drops)
         .chain(unanswered)
         .chain(verified.limits().into_iter().map(str::to_owned))
@@ -439,17 +440,6 @@ fn assumptions(verified: &CertificateCheck) -> Vec<String> {
     }
     sentences
 }
-
-/// Takes the place of the first of [`LIMITS`].
-const SCREENING_LIMIT: &str = "that a report is honest: a worker can sign what it likes, so a screening finds faulty hardware, and not liars";
-
-/// The claims that no certificate proves.
-const LIMITS: [&str; 4] = [
-    "that the value is true: it is what these workers signed, and workers with the same fault agree",
-    "what operators, engines, devices and builds are: the coordinator assigned the operator names, and the workers reported the rest themselves",
-    "when it happened: all times are by the coordinator's clock",
-    "that nothing was left out: a coordinator can withhold ballots, but it cannot make them up",
-];
 
 fn time(ms: u64) -> String {
     let at = std::time::UNIX_EPOCH.checked_add(Duration::from_millis(ms));

@@ -8,6 +8,7 @@ mod extraction;
 mod history;
 mod outcomes;
 mod plain;
+mod report_page;
 mod value;
 
 use std::{
@@ -18,7 +19,11 @@ use std::{
     sync::Arc,
 };
 
-use client::{exit::CommandError, report::FormulaCaveats};
+use client::{
+    exit::CommandError,
+    report::FormulaCaveats,
+    report_page::{CarriageError, ValueExcerpt},
+};
 use job::{
     JobSpec,
     plan::{Plan, ResultAssembler, ValueForm, VoteEnding},
@@ -26,13 +31,17 @@ use job::{
 };
 use record::certificate::{CertificateFault, CertificateReader, Findings};
 use user_files::kinds::run_outputs::{self, OUTPUTS_DIR, OutputComparison, OutputMismatch};
-use wire::{conclusion::Conclusion, digest::Digest, identity::NodeId, status::JobState, thousands::counted};
+use wire::{
+    conclusion::Conclusion, digest::Digest, identity::NodeId, limits::REPORTED_VALUE_BYTES_MAX,
+    status::JobState, thousands::counted,
+};
 
 use self::{
     assessment::{ProvenAssessment, StageComparison},
     history::VersionChanges,
-    outcomes::OutcomePass,
+    outcomes::{OutcomePass, ValueCopy},
     plain::PlainReport,
+    report_page::OpenedCertificate,
 };
 use crate::{
     comparison::Compared,
@@ -100,6 +109,8 @@ pub struct CertificateCheck {
     plain: Option<PlainReport>,
     /// A value file next to the certificate that was not compared.
     uncompared_value: Option<PathBuf>,
+    /// What the certificate says, if it came in a `report.html`.
+    excerpt: Option<ValueExcerpt>,
 }
 
 /// What is known about the files that a program's `outputs` name.
@@ -142,6 +153,19 @@ impl CertificateCheck {
     /// # Errors
     /// As [`CertificateCheck::of`].
     pub fn of_stream(input: Box<dyn io::Read + Send>, options: &VerifyOptions) -> Result<Self, CommandError> {
+        let opened = report_page::open(input).map_err(|source| CommandError::File {
+            action: "read",
+            path: options.file.clone(),
+            source,
+        })?;
+        let OpenedCertificate { input, is_from_report } = opened.map_err(|error| {
+            let reason = format!("{}: {error}", options.file.display());
+            if error == CarriageError::Absent {
+                CommandError::Unchecked(reason)
+            } else {
+                CommandError::Unproven(reason)
+            }
+        })?;
         let input = BufReader::with_capacity(1 << 16, input);
         let to_error = |fault: CertificateFault| match fault {
             CertificateFault::Read(source) => {
@@ -182,8 +206,15 @@ impl CertificateCheck {
             }
             Some(RecheckScope::All | RecheckScope::Plain) | None => None,
         };
-        let outputs = OutputComparison::of(&plan, outputs_folder(options));
-        let value = (options.recheck == Some(RecheckScope::Plain)).then(Vec::new);
+        // A report travels alone, so a folder beside it may belong to anything.
+        let outputs = OutputComparison::of(&plan, outputs_folder(options)).filter(|_| !is_from_report);
+        let is_plain = options.recheck == Some(RecheckScope::Plain);
+        let copied_bytes_max = match (is_plain, is_from_report) {
+            (true, _) => usize::MAX,
+            (false, true) => REPORTED_VALUE_BYTES_MAX + 1,
+            (false, false) => 0,
+        };
+        let value = ValueCopy { bytes: Vec::new(), bytes_max: copied_bytes_max };
         let mut pass = OutcomePass { reader, draw, outputs, value };
         let mut assembler = ResultAssembler::new(&plan);
         let assessment =
@@ -216,6 +247,7 @@ impl CertificateCheck {
             Vec::new()
         };
         let caveats = formula_caveats(&reader);
+        let first_digest = reader.accepted(0).map(|digest| digest.to_string());
         // Only `finish` proves that the coordinator signed everything that was read.
         let findings = reader.finish().map_err(to_error)?;
         if let Some((path, Compared::Differs(difference))) = &compared {
@@ -244,12 +276,15 @@ impl CertificateCheck {
             rechecked = Some(recheck(&spec, &plan, &Recheck::of(&plan, pieces)?, &tasks, options.is_quiet)?);
         }
         let plain_report =
-            value.map(|value| plain::compare(&spec, &plan, &value, options.is_quiet)).transpose()?;
+            is_plain.then(|| plain::compare(&spec, &plan, &value.bytes, options.is_quiet)).transpose()?;
         let uncompared_value =
             sibling_value_file(&options.file).filter(|_| compared.is_none() && assessment.is_none());
         let file = options.file.clone();
         let conclusion = reading.conclude(&vote_ending(&findings));
+        let excerpt =
+            is_from_report.then(|| ValueExcerpt::of(&plan, &value.bytes, first_digest, &conclusion.sentence));
         Ok(Self {
+            excerpt,
             file,
             findings,
             conclusion,

@@ -14,8 +14,13 @@ pub(super) struct OutcomePass<R> {
     pub(super) reader: CertificateReader<R>,
     pub(super) draw: Option<Draw>,
     pub(super) outputs: Option<OutputComparison>,
-    /// A copy of the value so far, if one is wanted.
-    pub(super) value: Option<Vec<u8>>,
+    pub(super) value: ValueCopy,
+}
+
+/// The beginning of the value so far.
+pub(super) struct ValueCopy {
+    pub(super) bytes: Vec<u8>,
+    pub(super) bytes_max: usize,
 }
 
 impl<R: Read> OutcomePass<R> {

@@ -15,7 +15,7 @@ use job::plan::{OutcomeReading, Plan, ResultAssembler};
 use record::certificate::CertificateFault;
 use wire::digest::Digest;
 
-use super::outcomes::OutcomePass;
+use super::outcomes::{OutcomePass, ValueCopy};
 use crate::{
     comparison::{Compared, Difference, digest_of_digits},
     kinds,
@@ -123,18 +123,17 @@ pub(super) fn assemble<R: Read>(
     Ok(assembler.reading(&mut Copying { out, copy: &mut pass.value })?)
 }
 
-/// Writes to `out`, and to `copy` if there is one.
+/// Writes to `out`, and to `copy` while that has room.
 struct Copying<'w, W> {
     out: &'w mut W,
-    copy: &'w mut Option<Vec<u8>>,
+    copy: &'w mut ValueCopy,
 }
 
 impl<W: Write> Write for Copying<'_, W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let count = self.out.write(bytes)?;
-        if let Some(copy) = self.copy {
-            copy.extend_from_slice(&bytes[..count]);
-        }
+        let room = self.copy.bytes_max - self.copy.bytes.len();
+        self.copy.bytes.extend_from_slice(&bytes[..count.min(room)]);
         Ok(count)
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use expression::{hints::parse_foreign_integer, spelling::Respeller, typed};
+use expression::{hints::parse_foreign_integer, left_out_ends, spelling::Respeller, typed};
 use job::{
     JobFileErrors, JobSpec, Priority, Work,
     closed_form::{ClosedForm, ClosedFormDigits},
@@ -49,6 +49,7 @@ impl DigitsRequest {
             // A constant that is refused is not read in any way.
             if ClosedForm::parse(text).is_ok() {
                 notes.extend(typed::notes(text).map(|note| note.to_string()));
+                notes.extend(left_out_ends::notes(text));
             }
         }
         respeller.note().into_iter().chain(notes).collect()

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use record::{
-    report::{AuditsReport, BallotReport, Dissent, DissenterReport, JobReport, TaskReport},
+    report::{AuditsReport, BallotReport, Dissent, DissenterReport, JobReport, SupporterReport, TaskReport},
     state::NOTES_MAX,
     turnout::Turnout,
     verdict::Verdict,
@@ -42,6 +42,7 @@ pub(super) struct ReportSums {
     cards: CardSums,
     independence: Independence,
     caveats: FormulaCaveats,
+    supporters: BTreeMap<NodeId, SupporterReport>,
     dissenters: BTreeMap<NodeId, DissenterReport>,
 }
 
@@ -85,7 +86,17 @@ impl ReportSums {
         let ballots = task.ballots.values().chain(&task.audits).map(|(cast, _)| &cast.ballot.ballot);
         let winners: Vec<_> = ballots.filter(|ballot| ballot.digest == accepted).collect();
         // A worker that has both computed and audited counts once, with its computation.
-        self.independence.add(&winners.iter().rev().map(|ballot| (ballot.worker, &ballot.domain)).collect());
+        let domains = winners.iter().rev().map(|ballot| (ballot.worker, &ballot.domain)).collect();
+        self.independence.add(&domains);
+        for (worker, domain) in domains {
+            let supporter = self.supporters.entry(worker).or_insert_with(|| SupporterReport {
+                name: job.name_of(worker),
+                worker: worker.to_string(),
+                operator: domain.operator.to_string(),
+                tasks: 0,
+            });
+            supporter.tasks += 1;
+        }
         self.caveats.add(&job.plan, task.decided.index, winners.iter().map(|ballot| ballot.domain.formula));
         let notes: Vec<_> = winners.iter().map(|ballot| CardNote::of(&ballot.domain)).collect();
         self.cards.add(task.decided.index, &notes);
@@ -178,6 +189,8 @@ impl ReportSums {
             failed: turnout.failed(),
             unchecked_workers,
             disputes: self.disputes,
+            supporters: self.supporters.into_values().collect(),
+            submitted_ms: Some(job.context.submitted_ms),
             dissenters: self.dissenters.into_values().collect(),
             corrections: self.corrections,
             elapsed_s: seconds(job.context.over_ms.saturating_sub(job.context.submitted_ms)),

@@ -12,6 +12,7 @@ use serde::Deserialize;
 use wire::{limits::NAME_BYTES_MAX, status::JobState};
 
 use super::{BALLOTS_FILE, JOB_FILE, REPORT_FILE, VALUE_FILE};
+use crate::report_page::PAGE_FILE;
 
 const PART_INFIX: &str = "-part-";
 
@@ -54,6 +55,7 @@ pub(super) fn remove_outdated(folder: &Path, report: &JobReport, outcomes: u64) 
         return Ok(());
     }
     let own = [Remainder::BOUNDS_FILE, Remainder::STATEMENTS_FILE, Remainder::JOB_FILE];
-    let files = own.into_iter().chain([VALUE_FILE, BALLOTS_FILE, CERTIFICATE_FILE, JOB_FILE, REPORT_FILE]);
+    let files =
+        own.into_iter().chain([VALUE_FILE, BALLOTS_FILE, CERTIFICATE_FILE, PAGE_FILE, JOB_FILE, REPORT_FILE]);
     files.map(|file| folder.join(file)).filter(|path| path.exists()).try_for_each(fs::remove_file)
 }

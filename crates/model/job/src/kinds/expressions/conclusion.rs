@@ -4,12 +4,15 @@
 use std::{collections::BTreeMap, fmt, ops::Range};
 
 use wire::{
-    conclusion::{AnswerCounts, Conclusion, ConclusionKind},
+    conclusion::{AnswerCounts, Conclusion, ConclusionKind, UNDECIDED_LEAD},
     thousands::{counted, with_commas},
 };
 
-use super::shared_line::LineAnswer;
-use crate::{file::quoted, value::AnswerClass};
+use super::{open_answer, shared_line::LineAnswer, split::ExpressionSplit};
+use crate::{
+    file::quoted,
+    value::{AnswerClass, OpenAnswer},
+};
 
 /// The conclusion repeats the notes of this many lines. The value has them all.
 const NOTES_REMARKED_MAX: usize = 10;
@@ -86,11 +89,14 @@ struct LineGroup {
     number: u64,
     expression: String,
     answer: String,
+    /// Present if the answer is neither proof nor disproof.
+    open: Option<OpenAnswer>,
 }
 
 /// The lines of a value, by class.
-#[derive(Debug, Default)]
-pub(super) struct LineGroups {
+#[derive(Debug)]
+pub(super) struct LineGroups<'s> {
+    split: &'s ExpressionSplit,
     lines: u64,
     groups: BTreeMap<LineClass, LineGroup>,
     /// The first few notes.
@@ -98,6 +104,8 @@ pub(super) struct LineGroups {
     noted_lines: u64,
     /// The runs of lines without an answer, counted from 0.
     pub(super) unanswered: Vec<Range<u64>>,
+    /// The runs of lines that are not proven and count as true, counted from 0.
+    pub(super) presumed: Vec<Range<u64>>,
     /// The number of hits of the last line that the cluster shared.
     hits: Option<u64>,
 }
@@ -111,7 +119,20 @@ struct LineNote {
     note: String,
 }
 
-impl LineGroups {
+impl<'s> LineGroups<'s> {
+    pub(super) fn new(split: &'s ExpressionSplit) -> Self {
+        Self {
+            split,
+            lines: 0,
+            groups: BTreeMap::new(),
+            notes: Vec::new(),
+            noted_lines: 0,
+            unanswered: Vec::new(),
+            presumed: Vec::new(),
+            hits: None,
+        }
+    }
+
     /// Adds the next line. A missing answer counts as undecided.
     pub(super) fn add(
         &mut self,
@@ -119,20 +140,30 @@ impl LineGroups {
         expression: &str,
         note: Option<&str>,
     ) {
+        let index = self.lines;
         self.lines += 1;
         let (class, answer) = answer.unwrap_or((AnswerClass::Undecided, &"undecided"));
+        let open = matches!(class, AnswerClass::Agrees | AnswerClass::ProbablePrime).then(|| {
+            open_answer::interpret(
+                &answer.to_string(),
+                &self.split.statement(index, expression),
+                self.split.rules,
+            )
+        });
+        let open = open.flatten();
+        if open.as_ref().is_some_and(|open| open.is_presumed) {
+            extend_runs(&mut self.presumed, index);
+        }
         let group = self.groups.entry(LineClass::of(class, expression)).or_insert_with(|| LineGroup {
             count: 0,
             number: self.lines,
             expression: quoted(expression),
             answer: answer.to_string(),
+            open,
         });
         group.count += 1;
         if class == AnswerClass::Undecided {
-            match self.unanswered.last_mut().filter(|run| run.end + 1 == self.lines) {
-                Some(run) => run.end = self.lines,
-                None => self.unanswered.push(self.lines - 1..self.lines),
-            }
+            extend_runs(&mut self.unanswered, index);
         }
         if let Some(note) = note {
             self.add_note(note, expression);
@@ -200,10 +231,16 @@ impl LineGroups {
             _ => other != *class,
         };
         let remarkable = self.groups.iter().filter(|(other, _)| is_remarkable(**other));
+        let has_lead = class.kind() == ConclusionKind::Undecided && *class != LineClass::Unanswered;
+        let presumed: u64 = self.presumed.iter().map(|run| run.end - run.start).sum();
+        let is_presumed = presumed == counts.agrees + counts.probable_primes;
         Conclusion {
+            lead: has_lead.then(|| self.lead(worst, counts, is_presumed)),
+            presumed: has_lead.then_some(is_presumed),
             remarks: remarkable
                 .map(|(class, group)| self.describe(*class, group))
                 .chain(self.note_remarks())
+                .chain(self.split.left_out_ends())
                 .collect(),
             hits: self.hits.filter(|_| self.lines == 1),
             answers: Some(*counts),
@@ -211,10 +248,22 @@ impl LineGroups {
         }
     }
 
+    /// Returns the words to lead with, if the `worst` answers are neither proofs nor disproofs.
+    fn lead(&self, worst: &LineGroup, counts: &AnswerCounts, is_presumed: bool) -> String {
+        let agrees = || format!("agrees to {} digits", self.split.rules.agree_digits);
+        match &worst.open {
+            Some(open) if self.lines == 1 => open.lead.clone(),
+            _ if !is_presumed => UNDECIDED_LEAD.to_owned(),
+            _ if counts.probable_primes == 0 => agrees(),
+            _ if counts.agrees == 0 => "probably prime".to_owned(),
+            _ => format!("{}, and probably prime", agrees()),
+        }
+    }
+
     fn describe(&self, class: LineClass, group: &LineGroup) -> String {
-        let LineGroup { count, number, expression, answer } = group;
+        let LineGroup { count, number, expression, answer, open } = group;
         let finding = class.finding();
-        let detail = match answer.as_str() {
+        let detail = match open.as_ref().map_or(answer, |open| &open.finding).as_str() {
             "false" | "undecided" => String::new(),
             answer => format!(": {answer}"),
         };
@@ -229,5 +278,13 @@ impl LineGroups {
                 with_commas(lines)
             ),
         }
+    }
+}
+
+/// Adds a line that follows all lines in `runs`.
+fn extend_runs(runs: &mut Vec<Range<u64>>, index: u64) {
+    match runs.last_mut().filter(|run| run.end == index) {
+        Some(run) => run.end += 1,
+        None => runs.push(index..index + 1),
     }
 }

@@ -8,6 +8,16 @@ use crate::file::TableFault;
 /// An error in the `[expressions]` table, in an expression or in the expression file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ExpressionsFault {
+    #[error(
+        "the rows of this table must first be searched for, which no file can do; give it to `coordinator ask`, or write \
+         a range with constant bounds and no filter"
+    )]
+    TableNeedsSearch,
+    #[error(
+        "the rows of the table have more than the limit of {} bytes; split its range",
+        wire::limits::ATTACHED_FILE_BYTES_MAX
+    )]
+    TableTooLong,
     #[error("[expressions] has both `check` and `file`; keep one of them")]
     TwoSources,
     #[error(

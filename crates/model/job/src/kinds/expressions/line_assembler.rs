@@ -6,6 +6,7 @@
 use std::{
     collections::{BTreeMap, VecDeque},
     io, mem,
+    ops::Range,
     sync::Arc,
 };
 
@@ -44,7 +45,7 @@ pub(super) struct LineAssembler<'p> {
     stages: VecDeque<Stage>,
     waiting: WaitingLines,
     held: HeldAnswers,
-    groups: LineGroups,
+    groups: LineGroups<'p>,
     unfinished: UnfinishedLines,
 }
 
@@ -69,7 +70,7 @@ impl<'p> LineAssembler<'p> {
             stages: stages.into(),
             waiting: WaitingLines::new(Arc::clone(split)),
             held: HeldAnswers::default(),
-            groups: LineGroups::default(),
+            groups: LineGroups::new(split),
             unfinished: UnfinishedLines::default(),
         }
     }
@@ -215,6 +216,10 @@ impl Assembler for LineAssembler<'_> {
         let mut conclusion = self.groups.conclusion(counts);
         self.unfinished.add_bounds_to(&mut conclusion, self.split);
         conclusion
+    }
+
+    fn presumed_lines(&self) -> Vec<Range<u64>> {
+        self.groups.presumed.clone()
     }
 
     fn remainder(&self) -> Option<Remainder> {

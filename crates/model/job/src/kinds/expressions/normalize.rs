@@ -4,13 +4,14 @@
 use std::collections::BTreeMap;
 
 use expression::{
+    left_out_ends,
     spelling::Respeller,
     typed::{self, Note},
 };
 use toml::de::DeTable;
 use wire::limits::JOB_FILE_BYTES_MAX;
 
-use super::{ExpressionSource, classify::excerpt, fault::ExpressionsFault};
+use super::{ExpressionSource, classify::excerpt, fault::ExpressionsFault, table_file};
 use crate::{
     file::{JobFaults, JobFileErrors, string},
     kinds::{NormalizedInput, traits::RepairedJob},
@@ -54,12 +55,24 @@ pub(super) fn normalize(
         }
         start += line.len();
     }
+    let rows = match table_file::rows_of(&text).transpose() {
+        Ok(rows) => rows,
+        Err((at, fault)) => {
+            faults.push(at, fault);
+            None
+        }
+    };
     if !faults.is_empty() {
         return Err(faults.into_errors(&text, Some(name)));
     }
     let mut notes = notes.into_messages(&format!("{name}:"));
+    if rows.is_some() {
+        let written = text.lines().map(str::trim).rfind(|line| !line.is_empty() && !line.starts_with('#'));
+        notes
+            .extend(written.into_iter().flat_map(left_out_ends::notes).map(|note| format!("{name}: {note}")));
+    }
     notes.extend(respeller.note().map(|note| format!("{name}: {note}")));
-    Ok(NormalizedInput { file: Some(text.into()), notes, ..NormalizedInput::default() })
+    Ok(NormalizedInput { file: Some(rows.unwrap_or(text).into()), notes, ..NormalizedInput::default() })
 }
 
 /// Normalizes the symbols in a job file's `check` list. Returns `None` if nothing changes.
@@ -80,21 +93,35 @@ pub(super) fn respelled_job(text: &str) -> Option<RepairedJob> {
     Some(RepairedJob { text: job + &text[copied..], note: respeller.note()? })
 }
 
-/// Returns whether `text` is a bare list of expressions: its first lines include an expression or a
-/// definition, and nothing that looks like a job file.
+/// Returns whether `text` is a bare list of expressions. Its first lines must have nothing that looks like TOML. One of them
+/// must be an expression or a definition, or else they must look more like faulty expressions than like a faulty job file.
 pub(super) fn is_list(text: &str) -> bool {
     const LINES: usize = 20;
-    let mut lines =
+    let lines =
         text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).take(LINES);
     let looks_like_toml = |line: &str| {
         line.starts_with('[')
             || line.split_once('=').is_some_and(|(_, value)| value.trim_start().starts_with(['"', '\'']))
     };
-    !lines.clone().any(looks_like_toml)
-        && lines.any(|line| {
-            let line = Respeller::default().respell(&typed::normalize(line)).into_owned();
-            expression::is_expression(&line) || expression::is_definition(&line)
-        })
+    let is_valid = |line: &str| {
+        let line = Respeller::default().respell(&typed::normalize(line)).into_owned();
+        expression::is_expression(&line) || expression::is_definition(&line)
+    };
+    let is_mistyped = || lines.clone().any(resembles_expression) && !lines.clone().any(resembles_job_file);
+    !lines.clone().any(looks_like_toml) && (lines.clone().any(is_valid) || is_mistyped())
+}
+
+fn resembles_expression(line: &str) -> bool {
+    let has_mathematics = line.contains(|sign: char| sign.is_ascii_digit() || "(+*/^<>=".contains(sign));
+    has_mathematics && !line.contains(|sign: char| sign.is_control() && sign != '\t')
+}
+
+/// Returns whether the line begins with a key that job files have, or is JSON.
+fn resembles_job_file(line: &str) -> bool {
+    let key = line.trim_start_matches('"').split(|sign: char| !sign.is_ascii_alphabetic()).next();
+    line.starts_with('{')
+        || key
+            .is_some_and(|key| ["name", "kind", "description"].iter().any(|it| it.eq_ignore_ascii_case(key)))
 }
 
 /// Each distinct warning, with the number of its first line or expression and its count.

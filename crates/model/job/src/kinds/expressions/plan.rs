@@ -10,6 +10,7 @@ use super::{
     batch::{answers_bytes_max, batch_bytes},
     fault::ExpressionsFault,
     line_assembler::LineAssembler,
+    open_answer,
     packed_strings::PackedStrings,
     shared_line::{PlanRules, SharedLine, WrittenLine},
     source::{ExpressionStore, SourceExpression},
@@ -23,6 +24,7 @@ use crate::{
         excerpts::around_first_difference,
         traits::{Assembler, TaskList},
     },
+    value::AnsweredLine,
 };
 
 const STATEMENTS_SHOWN_MAX: usize = 5;
@@ -176,6 +178,15 @@ impl TaskList for ExpressionPlan {
             statement_count: self.split.expressions().into(),
             decimals: None,
         }
+    }
+
+    fn answered_lines<'l>(&'l self, value: &'l str) -> Box<dyn Iterator<Item = AnsweredLine<'l>> + 'l> {
+        Box::new(value.lines().zip(self.statements()).map(|(line, question)| {
+            let mut columns = line.split('\t');
+            let answer = columns.next().unwrap_or_default();
+            let open = open_answer::interpret(answer, &question, self.split.rules);
+            AnsweredLine { question, answer, note: columns.nth(1), open }
+        }))
     }
 
     fn amount(&self, index: u64) -> Option<WorkAmount> {

@@ -5,7 +5,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
-use expression::{CompletedLine, Definitions, is_expression};
+use expression::{CompletedLine, Definitions, is_expression, left_out_ends};
 use wire::limits::{
     DEFINITIONS_MAX, EXPRESSIONS_MAX, QUICK_PER_EXPRESSION, TASK_EXPRESSIONS_MAX, TASK_TEXT_BYTES_MAX,
     TASKS_MAX,
@@ -181,6 +181,27 @@ impl ExpressionSplit {
         let (units, before) = self.units_from(number);
         let (text, earlier) = self.lines(units.first()?).nth(before)?;
         Some((text, self.complete(text, earlier).statement))
+    }
+
+    /// Returns expression `number`, which the user wrote as `written`, with the definitions that it uses.
+    pub(super) fn statement<'s>(&'s self, number: u64, written: &'s str) -> Cow<'s, str> {
+        let number = u32::try_from(number).ok().filter(|_| !self.definition_cursors.is_empty());
+        number.and_then(|number| self.line(number)).map_or(written.into(), |(_, statement)| statement)
+    }
+
+    /// Returns the notes on the first different ranges that leave their ends out, in definitions and expressions.
+    pub(super) fn left_out_ends(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        let with_dots = self.source.iter_from(0).filter(|found| found.text.contains(".."));
+        for found in with_dots {
+            let earlier = self.definition_cursors.partition_point(|cursor| *cursor < found.cursor);
+            for note in self.definitions.left_out_ends(found.text, earlier) {
+                if !left_out_ends::add(&mut notes, note) {
+                    return notes;
+                }
+            }
+        }
+        notes
     }
 
     /// Returns the expressions of a unit as the user wrote them.
