@@ -63,7 +63,7 @@ SEARCHES = [
 ]
 LEADS = {
     "pi == 4*atan(1)": "agrees to 100 digits",
-    "1 < 2 and 2*pi == 8*atan(1)": "agrees to 100 digits",
+    "1/2 < 0.7 and 2*pi == 8*atan(1)": "agrees to 100 digits",
     "for p in 2..=9 if is_prime(p) and (p < 3 or p > 4): sin(p)^2 + cos(p)^2 == 1": "agrees to 100 digits (at 2)",
     "let f(x) = sin(x)^2 + cos(x)^2 == 1: all(n in 1..=2: f(n))": "agrees to 100 digits",
     "sin(pi) == 0": "both sides are within 1e-100 of zero",
@@ -74,6 +74,7 @@ LEADS = {
     "pi == 4*atan(1) or 1 > 2": "undecided",
     "pi == 4*atan(1) and e < exp(1)": "undecided",
     "let f(x) = x != 4*atan(1): 1 == 1 and f(pi)": "undecided",
+    "let x = pi: x/4 < atan(1) and pi == 4*atan(1)": "undecided",
     "sin(pi) != 0": "undecided",
     "for n in 1..=3 if pi == 4*atan(1): n == 7": "undecided",
     "for n in 0..=1 if is_prime(7 + n*(10^150 + 60)): n == 0 and pi == 4*atan(1)": "undecided",

@@ -2,6 +2,7 @@
 
 import argparse
 import io
+import signal
 import sys
 from mmap import ACCESS_READ, mmap
 from pathlib import Path
@@ -60,6 +61,9 @@ def main() -> int:
         parser.error(str(error))
     # Each level of an expression takes up to 16 calls of the parser.
     sys.setrecursionlimit(5000)
+    if hasattr(signal, "SIGPIPE"):
+        # A reader such as `head` may leave before the last answer.
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     if isinstance(sys.stdout, io.TextIOWrapper):
         # The output's encoding may lack a character of an answer.
         sys.stdout.reconfigure(errors="backslashreplace")

@@ -95,7 +95,10 @@ class Job:
     def __init__(self, submitted: list[Any], file: bytes | None, trusted_workers: set[bytes]) -> None:
         """Begin with the submission. If workers are trusted, they alone must carry each verdict."""
         self.trusted_workers = trusted_workers
-        self.id, nonce, _, self.policy, text, digest, *answers = submitted
+        self.id, nonce, _, self.policy, text, digest, *more = submitted
+        # No rule reads the mark of a question. The version before it is written even if it is 1.
+        is_marked = len(more) == 2 and isinstance(more[1], bool)
+        answers = [version for version in more[:1] if version != 1] if is_marked else more
         demand(answers in ([], [2], [3], [4], [5], [6], [7], [8], [9]), "the answers are of an unknown version")
         of_file = None if file is None else derive("expression file", file)
         demand(of_file == digest, "the expression file is another")

@@ -20,6 +20,7 @@ _STEPS_MAX = 1 << 16
 _PROVEN_PRIME_MAX = 1 << 81
 """A test of a prime is always settled up to this number."""
 _GROWING_STEPS = {"number", "variable", "+", "*", "^"}
+_RATIONAL_STEPS = {"number", "negate", "+", "-", "*", "/"}
 _AGREES = re.compile(r"agrees to (\d+) digits")
 
 
@@ -36,6 +37,7 @@ class _Number(NamedTuple):
     """What the form of a term says of its value."""
 
     within: Class
+    is_exact: bool
     magnitude_max: Folded
 
 
@@ -121,10 +123,10 @@ def _of_each(truths: list[Term], slots: list[_Number]) -> _Open:
 
 
 def _of_chain(sides: list[Term], signs: list[str], slots: list[_Number]) -> _Open:
-    """Integers are compared exactly, so only other comparisons can be open."""
+    """Integers and fractions are compared exactly, so only other comparisons can be open."""
     parts = _Open.NOTHING
-    for pair, sign in zip(pairwise(_number(side, slots).within for side in sides), signs, strict=True):
-        if Class.REAL in pair:
+    for pair, sign in zip(pairwise(_number(side, slots).is_exact for side in sides), signs, strict=True):
+        if not all(pair):
             parts |= _Open.EQUATION if sign == "==" else _Open.OTHER
     return parts
 
@@ -134,14 +136,16 @@ def _unless_settled(parts: _Open) -> _Open:
 
 
 def _number(term: Term, slots: list[_Number]) -> _Number:
-    return _Number(bounded_class(term, [slot.within for slot in slots]), _magnitude_max(term.steps, slots))
+    within = bounded_class(term, [slot.within for slot in slots])
+    is_fraction = all(slots[step.detail].is_exact if step.name == "variable" else step.name in _RATIONAL_STEPS for step in term.steps)
+    return _Number(within, within != Class.REAL or is_fraction, _magnitude_max(term.steps, slots))
 
 
 def _variable(variable: Variable, slots: list[_Number]) -> _Number:
     within = with_variables([variable], [slot.within for slot in slots], bounded_class)[-1]
     ends = [_magnitude_max(part.steps, slots) for part in variable.parts] if variable.end or variable.items else []
     known = [end for end in ends if isinstance(end, int)]
-    return _Number(within, max(known) if ends and known == ends else Unknown.NOT_CONSTANT)
+    return _Number(within, within != Class.REAL, max(known) if ends and known == ends else Unknown.NOT_CONSTANT)
 
 
 def _magnitude_max(steps: list[Step], slots: list[_Number]) -> Folded:

@@ -2,6 +2,7 @@
 
 import binascii
 from base64 import b64decode, b64encode
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 
 from .encoding import Fault, demand
 
@@ -25,9 +26,12 @@ def carried_certificate(data: bytes) -> bytes | None:
     """Return the certificate in a report, or None if the file is no report."""
     if data[: len(_MAGIC)] == _MAGIC:
         return None
-    _, mark, rest = data.partition(_MARK)
+    page = bytes(data)
+    if page.startswith((BOM_UTF16_BE, BOM_UTF16_LE)):
+        page = page.replace(b"\0", b"")
+    _, mark, rest = page.partition(_MARK)
     if not mark:
-        if _GENERATOR in data:
+        if _GENERATOR in page:
             raise NoCertificate
         return None
     demand(_MARK not in rest, "the report carries more than one certificate")
