@@ -251,7 +251,7 @@ class Browser:
                 const range = new Range();
                 range.selectNode(text);
                 const { left, right, width } = range.getBoundingClientRect();
-                const room = parentElement.closest("svg, .side li, td, .card, body").getBoundingClientRect();
+                const room = parentElement.closest("svg:not(#plot *), #plot, .side li, td, .card, body").getBoundingClientRect();
                 if (text.data.trim() && width && (left < room.left - 1 || right > Math.min(room.right, screen.width) + 1)) found.push(text.data);
             }
             return found;"""

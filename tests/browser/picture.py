@@ -23,7 +23,7 @@ def main() -> None:
     with Cluster() as cluster, Browser() as browser:
         for name in ("ada", "bea", "cai"):
             cluster.worker(name)
-        browser.size(1366, 884)
+        browser.size(1366, 908)
         browser.prefer("light")
         browser.open(cluster.page)
         browser.wait(says("#attention", "All is well"))

@@ -93,7 +93,7 @@ class Answers(AskingTest):
         browser.wait(f"{says('#answer .asked', INTEGRAL)} && {ANSWERED}")
         self.assertEqual(self.texts("#answer .answer"), ["≈ agrees to 100 digits"])
         self.assertEqual(self.offered("#answer :is(.unsure, .bad, .good)"), [])
-        self.assertRegex(browser.text("#answer .sentence"), "no proof|not a proof|proves nothing")
+        self.assertRegex(browser.text("#answer .sentence"), "no proof")
         for width, height in (TALL_PHONE, LAPTOP):
             browser.size(width, height)
             measure = "scrollTo(0, 0); return arguments[0].map((each) => document.querySelector(each).getBoundingClientRect())"
@@ -131,11 +131,13 @@ class Answers(AskingTest):
         browser.wait(says("#jobs-section", "unequal"))
         self.assertEqual(self.texts("#jobs b")[:2], ["≈ agrees to 100 digits", "? undecided"])
 
-    def test_a_note_stands_beside_its_answer_and_a_quick_search_is_no_job(self) -> None:
+    def test_a_note_stands_beside_its_answer_and_a_quick_search_is_answered_in_place(self) -> None:
         self.assertEqual(self.ask("for n in 0..40: is_prime(n^2 + n + 41)"), "✓ true")
         self.assertEqual(self.browser.text("#answer").count("39"), 1)
         self.assertEqual(self.ask("find n in 1..=10_000: sigma(n) == 2*n"), "6, 28, 496, 8128")
         self.assertIn("1 note", self.browser.text("#earlier"))
+        self.assertEqual(self.ask("for n in 0..=40: is_prime(n^2 + n + 41)"), "✗ false")
+        self.assertEqual(self.browser.text("#answer .sentence"), "smallest counterexample 40")
 
     def test_earlier_questions_keep_their_answers_and_definitions(self) -> None:
         browser = self.browser
@@ -150,12 +152,15 @@ class Answers(AskingTest):
         self.assertRegex(self.texts("#earlier .reading")[1], r"^with let f\(n\) = n\^3$")
         self.assert_usable()
 
-        for _ in range(3):
-            browser.click("#definitions button")
+        browser.click("#definitions button")
+        browser.wait(says("#refusal", "Remove the definition that uses this one first"))
+        for left in (2, 1, 0):
+            browser.click("#definitions li:last-child button")
+            browser.wait(f"document.querySelectorAll('#definitions li').length === {left}")
         self.reload()
         self.assertEqual(self.texts("#definitions li"), [])
         self.send("f(4)")
-        browser.wait(f"{says('#refusal', 'f')} || {says('#answer .answer', 'refused')}")
+        browser.wait(says("#refusal", "`f` is no known function"))
         self.reload()
         browser.click("#earlier li:last-child .recall")
         self.assertEqual(self.texts("#answer .answer"), ["50"])
@@ -221,6 +226,7 @@ class Answers(AskingTest):
         browser = self.browser
         self.assertEqual(self.ask("table(n in 1..=10_000: n % 97)"), "10,000 values")
         self.assertEqual(browser.download("#b-file").read_text().splitlines()[-1], "10000 9")
+        self.assertLessEqual(browser.text("#answer .vote").count("ada"), 1, "a voter of many tasks is named once")
         self.reload()
         browser.click("#earlier .recall")
         self.assertIn("only the first 20 of 10,000 rows", browser.text("#answer"))
@@ -280,7 +286,7 @@ class Answers(AskingTest):
         browser.drop("#question", forged)
         browser.wait(says("#answer", "The certificate holds"))
         self.assertEqual(self.texts("#carried :is(dt, dd)"), ["2^61 - 1", "2305843009213693951"])
-        self.assertRegex(browser.text("#carried .remarks"), "visible text.* not checked")
+        self.assertRegex(browser.text("#carried .remarks"), "visible text was not")
         self.assert_usable()
 
     def test_markup_and_marks_of_direction_stay_text(self) -> None:
@@ -354,6 +360,11 @@ class Answers(AskingTest):
 
         self.open(f"{proxy.origin}{other}/#{self.cluster.page.split('#')[1]}")
         self.assertEqual(self.texts("#earlier li"), [], "each prefix has its own notebook")
+        with Cluster() as successor:
+            address, key = successor.page.split("/#")
+            proxy.gateway = address.removeprefix("http://")
+            self.open(f"{root}/#{key}")
+            self.assertEqual(self.texts("#earlier li"), [], "each cluster has its own notebook")
         self.assertEqual(proxy.strays, [])
 
 
@@ -385,7 +396,7 @@ class LongQuestions(AskingTest):
         browser.click("#earlier .stop")
         browser.wait(says("#earlier .outcome", "undecided"))
 
-        # Without workers, even this search is long. It ends while no page is open.
+        # Without workers, even this search is long. Its job waits for them while no page is open.
         self.send("find n in 1..=10_000: sigma(n) == 2*n")
         job = browser.wait("document.querySelector('#answer .pending a')?.href").split("/")[-1]
         browser.open("about:blank")

@@ -76,14 +76,16 @@ async function quickAnswer(entry, asked) {
   return within(isShort ? 1000 * SHORT_S : 0, asked);
 }
 
-// Keeps of a ballot what the page shows.
-function briefBallot({ worker, name, standing, right, domain: { operator, engine, formula } }) {
-  return { worker, name, standing, right, domain: { operator, engine, formula } };
+// Keeps what the page shows of the ballots: one for each worker and each of its standings.
+function briefBallots(ballots) {
+  const brief = ({ worker, name, standing, right, domain: { operator, engine, formula } }) =>
+    [`${worker} ${standing}`, { worker, name, standing, right, domain: { operator, engine, formula } }];
+  return [...new Map(ballots.map(brief)).values()];
 }
 
 function noteAnswer({ id, notes: earlierNotes }, answered) {
   const { job, answer, conclusion, worth, notes, ballots, elapsed_ms, table } = answered;
-  const result = { conclusion, worth, elapsed_ms, ballots: ballots.map(briefBallot) };
+  const result = { conclusion, worth, elapsed_ms, ballots: briefBallots(ballots) };
   if (table) result.table = storableTable(id, { ...table, count: table.rows.length });
   else Object.assign(result, cutAnswer(answer));
   changeEntry(id, { job, result, notes: [...new Set([...earlierNotes, ...notes])] });
@@ -148,7 +150,7 @@ async function resultOfJob({ job, conclusion }) {
     if (error.status === 404 && conclusion.kind !== "value") return "";
     throw error;
   });
-  const ballots = voters.map(briefBallot);
+  const ballots = briefBallots(voters);
   return { ...cutAnswer(line.split(/[\t\n]/)[0]), conclusion, worth, ballots, elapsed_ms: 1000 * elapsed_s };
 }
 

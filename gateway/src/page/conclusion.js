@@ -28,7 +28,11 @@ function split({ kind, sentence, lead, bounds: [bound] = [] }) {
 }
 
 // The part of the sentence that is not in the headline.
-const reasonOf = (conclusion) => split(conclusion).reason;
+function reasonOf(conclusion) {
+  const { answer, reason } = split(conclusion);
+  const unsaid = conclusion.lead && reason.endsWith(`: ${answer}`) ? reason.slice(0, -`: ${answer}`.length) : reason;
+  return conclusion.presumed ? `This is evidence, but no proof: ${unsaid}` : unsaid;
+}
 
 // Returns the `text` and `colour` of a conclusion's headline. It is not green above a worker's wrong answer.
 export function headline(conclusion, hasDissent) {

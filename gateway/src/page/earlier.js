@@ -1,5 +1,6 @@
 // Lists the earlier questions with their answers, and the definitions that serve the next ones.
 
+import { post } from "./api.js";
 import { button, element, patch, say } from "./elements.js";
 import { drawProgress, drawReading, isOpen, leadOf } from "./entry.js";
 import { definitionsInForce, entries, isKept, keepEntries, removeDefinition } from "./notebook.js";
@@ -39,6 +40,23 @@ function drawEntry(entry, isShown, recall) {
     drawOutcome(entry));
 }
 
+// Resolves to the gateway's error for these definitions, or to nothing if it takes them or does not answer.
+function faultOf(lines) {
+  const definitions = lines.map(({ text }) => text);
+  const refusal = ({ status, message }) => status === 400 ? message : "";
+  return post("parse", { expression: "0", definitions }).then(() => "", refusal);
+}
+
+// A definition that has lost a name would make the gateway refuse every question. Resolves to why the definition stays,
+// or to an empty text.
+async function removeUnlessUsed(index) {
+  const lines = definitionsInForce();
+  const fault = await faultOf(lines.toSpliced(index, 1));
+  if (fault && !await faultOf(lines)) return `Remove the definition that uses this one first. Without it, ${fault}`;
+  removeDefinition(lines[index]);
+  return "";
+}
+
 // Returns the function that draws both lists, given the id of the entry that stands below the field. `recall(entry)`
 // is called when the user chooses an earlier question.
 export function openEarlier(at, recall) {
@@ -46,9 +64,9 @@ export function openEarlier(at, recall) {
   let shownId = null;
 
   function drawDefinition({ text }, index) {
-    const remove = () => {
-      removeDefinition(index);
+    const remove = async () => {
       at("question").focus();
+      say(at("refusal"), await removeUnlessUsed(index));
     };
     return element("li", {},
       element("code", {}, text),

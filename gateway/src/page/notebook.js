@@ -108,7 +108,7 @@ export function addDefinition({ name, text }) {
   change({ definitions: lines });
 }
 
-export const removeDefinition = (index) => change({ definitions: notebook.definitions.toSpliced(index, 1) });
+export const removeDefinition = (line) => change({ definitions: notebook.definitions.filter((each) => each !== line) });
 
 addEventListener("access", () => storageName() !== loadedName && load());
 // Another tab has changed the notebook.

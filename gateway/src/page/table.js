@@ -8,12 +8,13 @@ import { counted, cutShort } from "./words.js";
 const PAGE_ROWS = 100;
 // A real number that is cut off anyway is shown with this many characters. The b-file has all its digits.
 const REAL_CHARS_MAX = 18;
+const INEXACT_REAL = /^(-?\d{1,9}\.\d+…|≈-?\d{1,9}\.\d+)(e-?\d+)?$/;
 
 function drawRow({ at, answer, lead, presumed, note }) {
   const isBad = /^(refused|false|undecided$)/.test(answer);
   const kind = isBad ? "bad" : lead && !presumed ? "unsure" : undefined;
   const remarks = [presumed && "no proof", note].filter(Boolean).join("; ");
-  const text = lead ?? (/^-?\d{1,9}\.\d+…(e-?\d+)?$/.test(answer) ? cutShort(answer, REAL_CHARS_MAX) : answer);
+  const text = lead ?? (INEXACT_REAL.test(answer) ? cutShort(answer, REAL_CHARS_MAX) : answer);
   const small = remarks ? [element("small", { class: "quiet" }, remarks)] : [];
   return element("tr", {},
     element("th", { scope: "row" }, at),
