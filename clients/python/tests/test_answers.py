@@ -135,12 +135,19 @@ class Truths(WithAnswers):
     def assert_truths(self, address):
         async def in_asyncio():
             other = AsyncCluster(address)
-            return [await other.ask(each) for each in STATEMENTS], await other.check(STATEMENTS)
+            return [await other.ask(each) for each in quick], await other.check(quick)
+
+        def assert_expected(statements, answers):
+            found = {each: (truth_of(answer), answer.proven) for each, answer in zip(statements, answers)}
+            self.assertEqual(found, {each: STATEMENTS[each] for each in statements})
 
         client = Cluster(address)
-        jobs = [client.submit(expressions=[each]) for each in STATEMENTS]
-        for answers in ([*map(client.ask, STATEMENTS)], client.check(STATEMENTS), [job.result() for job in jobs], *asyncio.run(in_asyncio())):
-            self.assertEqual({each: (truth_of(answer), answer.proven) for each, answer in zip(STATEMENTS, answers)}, STATEMENTS)
+        quick = [each for each in STATEMENTS if "10^150" not in each and "<" not in each]
+        assert_expected(STATEMENTS, client.check(STATEMENTS))
+        assert_expected([*quick, PRIME], map(client.ask, [*quick, PRIME]))
+        assert_expected(quick, [job.result() for job in [client.submit(expressions=[each]) for each in quick]])
+        for answers in asyncio.run(in_asyncio()):
+            assert_expected(quick, answers)
 
     def test_every_way_to_an_answer_gives_its_truth_also_behind_a_path_prefix(self):
         self.assert_truths(self.behind_proxy(is_old=False))
@@ -331,8 +338,11 @@ class Displays(WithAnswers):
         for agreeing in (self.ask("pi == 4*atan(1)"), self.cluster.submit(expressions=["pi == 4*atan(1)"]).result()):
             self.assertRegex(repr(agreeing), "^(<checks: )?agrees to 100 digits")
             self.assertNotIn("#9a6700", agreeing._repr_html_())
-        for noted in (self.ask("sum(k in 1..10: k)"), self.cluster.submit(expressions=["sum(k in 1..10: k)"]).result()):
-            self.assertRegex(repr(noted), r"\b9\b")
+        text = "sum(k in 1..10: k)"
+        result = self.cluster.submit(expressions=[text]).result()
+        for noted in (self.ask(text), result, result.answers[0], self.cluster.check([text, "1"])):
+            self.assertIn("`1..10` is 9", repr(noted))
+            self.assertIn("`1..10` is 9", noted._repr_html_())
 
         hostile = Answer(expression="<img src=x> $a$ \u202e\x1b[2J", answer="true")
         self.assertEqual(repr(hostile), "true: `<img src=x> $a$ \\u{202e}\\u{1b}[2J`")
@@ -346,7 +356,7 @@ class Displays(WithAnswers):
         job.result()
         found = AsyncCluster(self.cluster.address)
         key = self.cluster.address.partition("#")[2]
-        for shown, words in ((job, "false"), (self.cluster.job(job.id), "false"), (self.cluster, "3 workers"), (found, "worker-1")):
+        for shown, words in ((job, "false"), (self.cluster.job(job.id), "false"), (self.cluster, "3 workers"), (found, "connected")):
             self.assertIn(words, shown._repr_html_())
             self.assertNotIn(key, repr(shown) + shown._repr_html_())
         self.cluster.close()

@@ -15,7 +15,9 @@ _ACTIVE = re.compile("[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\
 #: MathJax finds no formula whose delimiters stand in elements of their own, even where it ignores `NO_FORMULAS`.
 _DELIMITER = re.compile(r"[$\\]")
 NO_FORMULAS = 'class="tex2jax_ignore mathjax_ignore"'
-_CELL = "text-align: left; vertical-align: top; overflow-wrap: anywhere"
+_CELL = "text-align: left; vertical-align: top"
+#: A cell with such a word, which is mostly a number, may break it.
+_LONG_WORD = re.compile(r"\S{41}")
 _NAME = "text-align: left; vertical-align: top; white-space: nowrap; font-weight: normal; opacity: 0.75"
 
 
@@ -45,7 +47,8 @@ def shortened(text: str, characters_max: int) -> str:
 def cell(text: str, kind: str | None = None) -> str:
     """With a kind of conclusion, the cell has its bar."""
     bar = "" if kind is None else f"; font-weight: bold; border-left: 4px solid; border-left-color: {COLOURS.get(kind, _NEUTRAL)}"
-    return f'<td style="{_CELL}{bar}">{escaped(text)}</td>'
+    wrap = "; overflow-wrap: anywhere" if _LONG_WORD.search(text) else ""
+    return f'<td style="{_CELL}{wrap}{bar}">{escaped(text)}</td>'
 
 
 def card(rows: Sequence[tuple[str, str]], kinds: Mapping[str, str]) -> str:

@@ -55,7 +55,10 @@ class Conclusion:
 
     def _headline(self) -> str:
         """The sentence, which leads with what is known."""
-        return self.sentence if self.lead is None else f"{self.lead}: {self.sentence.removeprefix(f'{UNDECIDED}: ')}"
+        if self.lead is None:
+            return self.sentence
+        reason = self.sentence.removeprefix(f"{UNDECIDED}: ").removesuffix(f": {self.lead}")
+        return f"{self.lead}: {reason}"
 
     def _colour_kind(self) -> str:
         """A presumed statement is no warning."""
@@ -268,6 +271,9 @@ class Outcome(Convertible):
         answers = Answers(Answer._of_line(line, is_presumed=number in self._presumed) for number, line in lines)
         if len(answers) == 1:
             answers[0]._conclusion = self.report.get("conclusion") or {}
+        elif remarks := self.conclusion.remarks:
+            own = tuple({answer["note"] for answer in answers if "note" in answer})
+            answers.notes = [remark for remark in remarks if not remark.endswith(own)]
         return answers
 
     def _beginning(self) -> str:
@@ -302,7 +308,8 @@ class Outcome(Convertible):
         """A table for notebooks."""
         summary = card(list(self._rows().items()), {"answer": self.conclusion._colour_kind()})
         is_listed = self._has_expressions() and 1 < self.value.count("\n") <= _LISTED_ANSWERS_MAX
-        return summary + (self.answers._repr_html_() or "") if is_listed else summary
+        # A new list lacks the notes, which the summary has.
+        return summary + (Answers(self.answers)._repr_html_() or "") if is_listed else summary
 
 
 class _ShortRepr(reprlib.Repr):

@@ -94,20 +94,20 @@ class ShownCluster:
         parts = urlsplit(gateway.address)
         facts = [("cluster", f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}{parts.path}")]
         if local := gateway.local:
-            facts.append(("local", f"{_workers(local.workers)} on this machine" if local.close.alive else "it has ended"))
+            facts.append(("state", f"{_workers(local.workers)} on this machine" if local.close.alive else "it has ended"))
         return facts
 
     def _facts(self) -> Facts:
         gateway = self._session.gateway
-        if gateway.local and not gateway.local.close.alive:
+        # The gateway's list may be older than a local cluster's workers.
+        if gateway.local:
             return self._place()
         workers = _look(_hurried(gateway).list("workers"))
         if isinstance(workers, str):
-            return [*self._place()[:1], ("state", workers)]
+            return [*self._place(), ("state", workers)]
         names = sorted(worker["name"] for worker in workers if worker.get("connected", True))
         listed = ", ".join(names[:_NAMED_WORKERS_MAX]) + (", …" if len(names) > _NAMED_WORKERS_MAX else "")
-        where = " on this machine" if gateway.local else ""
-        return [*self._place()[:1], ("workers", f"{_workers(len(names))} connected{where}" + (f": {listed}" if names else ""))]
+        return [*self._place(), ("workers", f"{_workers(len(names))} connected" + (f": {listed}" if names else ""))]
 
     def __repr__(self) -> str:
         return _line(type(self).__name__, self._place())
@@ -116,7 +116,7 @@ class ShownCluster:
         printer.text(_line(type(self).__name__, self._facts()))
 
     def _repr_html_(self) -> str:
-        return card(self._facts(), {"state": "undecided"})
+        return card(self._facts(), {})
 
 
 def _workers(count: int) -> str:

@@ -51,7 +51,7 @@ class _Reply(Answer):
         return twin
 
     def _notes(self) -> Iterable[str]:
-        return dict.fromkeys([*self.get("notes", ()), *self._conclusion.get("remarks", ())])
+        return dict.fromkeys([*self.get("notes", ()), *super()._notes()])
 
     def _read(self) -> Reading:
         if "table" in self:

@@ -6,7 +6,7 @@ import copy
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, SupportsIndex, TypeVar, overload
 
-from .._display import Shown, card, cell, escaped, grid, shortened
+from .._display import Shown, card, cell, escaped, grid, shortened, visible
 from .._tracebacks import short_traceback
 from .convertible import Testable, is_test_for_emptiness
 from .reading import UNDECIDED, Kind, Reading, are_proven, joint_truth
@@ -48,7 +48,7 @@ class Answer(Testable, Shown, dict[str, Any]):
         return answer
 
     def _notes(self) -> Iterable[str]:
-        return filter(None, [self.get("note")])
+        return dict.fromkeys(filter(None, [self.get("note"), *self._conclusion.get("remarks", ())]))
 
     def _read(self) -> Reading:
         conclusion = self._conclusion
@@ -65,7 +65,7 @@ class Answer(Testable, Shown, dict[str, Any]):
         reading = self._read()
         facts = [("answer", shortened(reading.lead, _SHOWN_CHARACTERS)), ("question", shortened(reading.expression, _SHOWN_CHARACTERS))]
         if reading.caveat is not None:
-            facts.append(("proof", reading.caveat))
+            facts.append(("caveat", reading.caveat))
         return facts + [("note", note) for note in reading.notes]
 
     def _is_readable(self) -> bool:
@@ -155,16 +155,20 @@ def html_of_list(heads: Sequence[str], readings: Sequence[Reading], labels: Sequ
 class Answers(Items[Answer]):
     """The answers to several expressions, in their order."""
 
+    #: What the job's conclusion remarks beside the notes of single answers, such as the last value of a range.
+    notes: Sequence[str] = ()
+
     def __repr__(self) -> str:
         if not self._is_readable():
             return list.__repr__(self)
         readings = self._readings()
         positions = shown_positions(readings)
         lines = (omission(readings, each) if isinstance(each, range) else readings[each].summary(_LISTED_CHARACTERS) for each in positions)
-        return "[" + ",\n ".join(lines) + "]"
+        return "\n".join(["[" + ",\n ".join(lines) + "]", *(f"note: {visible(note)}" for note in self.notes)])
 
     def _repr_html_(self) -> str | None:
         if not self._is_readable():
             return None
         readings = self._readings()
-        return html_of_list(["question", "answer"], readings, [reading.expression for reading in readings])
+        listed = html_of_list(["question", "answer"], readings, [reading.expression for reading in readings])
+        return listed + card([("note", note) for note in self.notes], {}) if self.notes else listed

@@ -16,7 +16,7 @@ class Digits(Convertible, str):
     """The proven decimals of a constant. `int`, `float`, `Fraction`, mpmath and SymPy take them, however many they are."""
 
     def _read(self) -> Reading:
-        text = str(self)
+        text = str(self).rstrip()
         return Reading("the constant", text, given_number=Number(Real(text, Accuracy.TRUNCATED)))
 
     # SymPy's `Rational` and `Float` tidy a string by these three methods, and then give it to `Fraction` or to mpmath.

@@ -62,8 +62,10 @@ def _quoted(text: str) -> str:
     return f"`{visible(shortened(text, _QUOTED_CHARACTERS))}`"
 
 
-@dataclass(frozen=True)
+@dataclass
 class Reading:
+    """It never changes. It is not frozen only because a table makes a million of them."""
+
     expression: str
     #: The answer, as value.txt has it.
     text: str
@@ -79,16 +81,16 @@ class Reading:
     #: Stands for the number in `text`, if that has another form.
     given_number: Number | None = None
 
-    @cached_property
+    @property
     def _is_find(self) -> bool:
         """The text of a single hit is that of a number."""
-        return _FIND.search(self.expression) is not None
+        return "find" in self.expression and _FIND.search(self.expression) is not None
 
     @cached_property
     def _number(self) -> Number | None:
         return self.given_number or (None if self._is_find else Number.of(self.text))
 
-    @cached_property
+    @property
     def kind(self) -> Kind:
         text = self.text
         if text == "true":
@@ -99,7 +101,7 @@ class Reading:
             return Kind.REFUSED
         if self._is_find:
             return Kind.HITS if _HITS.fullmatch(text) else Kind.UNDECIDED
-        if self._number is not None:
+        if text.isdigit() or self._number is not None:
             return Kind.NUMBER
         return Kind.PRESUMED if self.is_presumed else Kind.UNDECIDED
 
