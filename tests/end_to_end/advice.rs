@@ -2,10 +2,13 @@
 
 use std::{fs, path::Path};
 
+use expression::guide::GuideEntry;
 use quorate_tests::{
     cluster::{Cluster, last_json},
     process::{command, printed, run},
 };
+
+use crate::gateway::Gateway;
 
 fn coordinator(folder: &Path, words: &[&str]) -> (Option<i32>, String) {
     let output = run(command("coordinator").args(words).current_dir(folder));
@@ -139,4 +142,65 @@ fn check_reports_errors_before_a_job_starts_and_estimates_its_cost() {
         "{cost}"
     );
     assert_eq!(cost["quorum"], 2);
+}
+
+#[test]
+fn a_list_whose_only_line_has_a_mistake_is_not_taken_for_a_job_file() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let check = |text: &str| {
+        fs::write(folder.path().join("typed.txt"), text).expect("room");
+        coordinator(folder.path(), &["check", "typed.txt"]).1
+    };
+    for (line, cause) in [
+        ("count(p in 2..=10^7 if isprime(p): is_prime(p + 2))\n", "`is_prime(n)`"),
+        ("\u{feff}# squares\r\n\r\nsum(k in 1..=10: k^2\r\n", "`)`"),
+        ("pi = 355/113", "`==`"),
+        ("let f(n) = isprime(n)\nf(3)", "`is_prime(n)`"),
+    ] {
+        let said = check(line);
+        assert!(said.contains(cause) && !said.contains("TOML"), "{line}: {said}");
+    }
+    for job in ["name \"pi\"\n", "name = pi\nkind = digits\n", "name: pi\ndecimals: 100\n"] {
+        assert!(!check(job).contains("list of expressions"), "{job}");
+    }
+}
+
+#[test]
+fn open_names_the_gateway_which_works_beside_a_running_coordinator() {
+    let cluster = Cluster::start();
+    let open = || {
+        let mut open = command("coordinator");
+        run(open.args(["open", "--read-only"]).env("XDG_STATE_HOME", cluster.folder().join("gateway")))
+    };
+    assert!(!open().status.success() && printed(&open()).contains("`quorate-gateway` serves the page"));
+    let gateway = Gateway::start(&cluster);
+    assert!(open().status.success() && open().stderr.is_empty());
+    drop(gateway);
+    assert!(printed(&open()).contains("has stopped"));
+}
+
+#[test]
+fn the_help_on_the_language_looks_words_up_and_its_examples_have_their_answers() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let help = |words: &[&str]| coordinator(folder.path(), &[&["help", "language"], words].concat());
+    let (code, sigma) = help(&["sigma"]);
+    assert!(code == Some(0) && sigma.contains("sigma(n, k)") && !sigma.contains("totient"), "{sigma}");
+    assert!(help(&["Fibonacci"]).1.contains("fib(n)"));
+    assert_eq!(help(&["cheese"]).0, Some(2));
+
+    let whole = help(&[]).1;
+    let entries = || expression::guide::GROUPS.iter().flat_map(|group| group.entries);
+    assert!(entries().all(|entry| whole.contains(entry.usage)));
+    let (tables, others): (Vec<&GuideEntry>, Vec<_>) = entries().partition(|entry| entry.name == "table");
+    let asked = run(command("coordinator").args(["ask", "--embedded", "--no-gpu", tables[0].example]));
+    assert_eq!(String::from_utf8_lossy(&asked.stdout).trim_end(), tables[0].answer);
+    let list: Vec<&str> = others.iter().map(|entry| entry.example).collect();
+    fs::write(folder.path().join("guide.txt"), list.join("\n")).expect("room");
+    assert_eq!(coordinator(folder.path(), &["submit", "--embedded", "--no-gpu", "guide.txt"]).0, Some(0));
+    let value = fs::read_to_string(folder.path().join("results/guide/value.txt")).expect("it is written");
+    assert_eq!(value.lines().count(), others.len());
+    for (line, entry) in value.lines().zip(others) {
+        let start = entry.answer.strip_suffix('…').map_or(format!("{}\t", entry.answer), str::to_owned);
+        assert!(line.starts_with(&start), "{line}");
+    }
 }

@@ -128,8 +128,10 @@ fn a_question_says_that_an_order_is_undecided_and_keeps_its_answer() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let asked =
         run(command("coordinator").args(["ask", "--embedded", "cos(pi/2) > 0"]).current_dir(folder.path()));
-    assert_eq!(first_line(&asked.stdout), "both sides are within 1e-100 of zero");
-    assert!(printed(&asked).contains("the order is undecided"), "{}", printed(&asked));
+    assert_eq!(
+        first_line(&asked.stdout),
+        "undecided: the order is undecided in `cos(pi/2) > 0`: both sides are within 1e-100 of zero"
+    );
 }
 
 #[test]

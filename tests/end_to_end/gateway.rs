@@ -426,7 +426,7 @@ fn a_script_in_python_gets_digits_and_answers() {
     python.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/../clients/python/src"));
     let printed = succeeds(&run(&mut python));
     let expected = "0.6931471805\n['true', 'false', '42']\n\
-                    ['ballots.json', 'certificate.quorate', 'report.json', 'value.txt']\n\
+                    ['ballots.json', 'certificate.quorate', 'report.html', 'report.json', 'value.txt']\n\
                     no ready-made job is named `no-such-job`";
     assert_eq!(printed, expected);
 }
@@ -659,4 +659,68 @@ fn the_parts_of_a_report_agree_with_it_and_do_not_grow_with_workers_times_tasks(
     for (route, status) in [("tasks/100", 404), ("tasks?limit=201", 400), ("ballots?sort=colour", 400)] {
         assert_eq!(get(&format!("jobs/large/{route}")).status, status, "{route}");
     }
+}
+
+#[test]
+fn the_second_key_and_its_cookie_only_read() {
+    let cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let mut open = command("coordinator");
+    open.args(["open", "--read-only"]).env("XDG_STATE_HOME", cluster.folder().join("gateway"));
+    let address = succeeds(&run(&mut open));
+    let (_, read_key) = address.split_once('#').expect("the key follows the address");
+    let access = gateway.with_key("GET /api/v1/access", &[], "").json();
+    assert_eq!((&access["read_only"], &access["read_key"]), (&false.into(), &read_key.into()));
+
+    let cookie_of = |response: GatewayResponse| {
+        let cookie = response.headers.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next());
+        format!("Cookie: {}", cookie.expect("a cookie"))
+    };
+    let bearer = format!("Authorization: Bearer {read_key}");
+    let cookie = cookie_of(gateway.send("POST /session", &[&bearer], ""));
+    let renewed = cookie_of(gateway.send("POST /session", &[&cookie], ""));
+    let document = gateway.with_key("GET /api/v1/openapi.json", &[], "").json();
+    for credential in [&bearer, &cookie, &renewed] {
+        assert_eq!(gateway.send("GET /api/v1/jobs", &[credential], "").status, 200);
+        let access = gateway.send("GET /api/v1/access", &[credential], "");
+        assert!(access.json()["read_only"] == true && !access.body.contains(&gateway.key), "{access:?}");
+        for (path, methods) in document["paths"].as_object().expect("paths") {
+            let writing = methods.as_object().expect("methods").keys().filter(|method| *method != "get");
+            for method in writing.filter(|_| path != "/session") {
+                let request = format!("{} {}", method.to_uppercase(), path.replace(['{', '}'], ""));
+                let response = gateway.send(&request, &[credential], "");
+                assert_eq!(
+                    (response.status, &response.json()["code"]),
+                    (403, &"forbidden".into()),
+                    "{request}"
+                );
+            }
+        }
+    }
+    let with_both = cookie_of(gateway.with_key("POST /session", &[&cookie], ""));
+    assert_eq!(gateway.send("GET /api/v1/access", &[&with_both], "").json()["read_only"], false);
+}
+
+#[test]
+fn a_line_is_parsed_after_earlier_definitions() {
+    let cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let parse = |expression: &str| {
+        let body =
+            serde_json::json!({ "expression": expression, "definitions": ["let N = 5", "let f(n) = n²"] });
+        gateway.with_key("POST /api/v1/parse", &[], body.to_string()).json()
+    };
+    let defined = parse("let g(n) = f(n) + 1");
+    assert!(defined["kind"] == "definition" && defined["name"] == "g", "{defined}");
+    let question = parse("f(pi)");
+    assert!(
+        question["expression"] == "let f(n) = n^2: f(pi)" && question["may_be_long"] == false,
+        "{question}"
+    );
+    assert_eq!(parse("exp(pi)")["constant"], "exp(pi)");
+    assert_eq!(parse("count(n in 1..=N: is_prime(n))")["may_be_long"], true);
+    let table = parse("table(n in 1..N: n)");
+    assert!(table["kind"] == "table" && table["expression"] == "let N = 5: table(n in 1..N: n)", "{table}");
+    assert!(table["notes"][0].as_str().is_some_and(|note| note.contains("`1..N` is 4")), "{table}");
+    assert!(parse("g(1)")["error"].as_str().is_some_and(|error| error.contains("`g` is no known function")));
 }

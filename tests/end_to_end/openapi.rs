@@ -100,7 +100,8 @@ fn every_operation_answers_as_the_document_says() {
         let response = match id {
             "submitJob" => send("{\"name\": \"arithmetic\"}"),
             "listRuns" => gateway.with_key("GET /api/v1/jobs/own/runs", &[], ""),
-            "ask" => send("{\"expression\": \"6 * 7\"}"),
+            "ask" => send("{\"expression\": \"table(n in 0..=1: 6/n == sqrt(2)^2*3)\"}"),
+            "parseLine" => send("{\"expression\": \"f(6)\", \"definitions\": [\"let f(n) = 7*n\"]}"),
             "computeDigits" => send("{\"constant\": \"2*pi\", \"decimals\": 20}"),
             "proposeValue" => send("red"),
             "join" => owner.join(&json!({ "prefix": "world/", "name": "ada", "ttl_ms": 3_600_000 })),

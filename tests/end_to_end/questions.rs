@@ -2,7 +2,7 @@
 
 use quorate_tests::{
     cluster::Cluster,
-    process::{command, run},
+    process::{Process, command, printed, run, succeeds},
 };
 
 fn exit_code(cluster: &Cluster, expression: &str) -> (Option<i32>, String) {
@@ -128,4 +128,50 @@ fn a_job_with_the_text_of_a_question_is_still_a_job() {
     };
     let table = String::from_utf8(cluster.run_client(&["status"]).stdout).expect("text");
     assert!(table.contains(&id_of(false)) && !table.contains(&id_of(true)), "{table}");
+}
+
+#[test]
+fn a_denied_equation_leads_with_undecided_and_keeps_its_answer() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    let denied = "pi != 4*atan(1)";
+    let list = cluster.list_file("denied.txt", denied);
+    let asked = exit_code(&cluster, denied).1;
+    let submitted = cluster.run_client(&["submit", list]).stdout;
+    for printed in [asked, String::from_utf8_lossy(&submitted).into_owned()] {
+        assert!(printed.starts_with("undecided") && !printed.contains("agrees to"), "{printed}");
+    }
+    let value =
+        std::fs::read_to_string(cluster.folder().join("results/denied/value.txt")).expect("it is written");
+    assert_eq!(value, format!("agrees to 100 digits\t{denied}\n"));
+    let object = cluster.run_client(&["ask", "--json", denied]).stdout;
+    let object: serde_json::Value = serde_json::from_slice(&object).expect("JSON");
+    assert!(
+        object["answer"] == "agrees to 100 digits" && object["conclusion"]["presumed"] == false,
+        "{object}"
+    );
+}
+
+#[test]
+fn a_range_without_its_end_gets_one_note_in_questions_lists_and_digits() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    let sum = "sum(n in 1..100: n)";
+    let list = cluster.list_file("sums.txt", &format!("let f(m) = {sum} + m\nf(0)\nf(1)\n"));
+    for words in [&["ask", sum][..], &["submit", list], &["digits", sum, "3"]] {
+        let printed = printed(&cluster.run_client(words));
+        assert_eq!(printed.matches("the last value of `1..100` is 99").count(), 1, "{printed}");
+    }
+}
+
+#[test]
+fn a_cluster_of_one_worker_asks_for_one_more_and_names_a_way_out_that_works() {
+    let mut cluster = Cluster::start();
+    let _worker = cluster.honest_workers(&["ada"]);
+    for words in [&["ask", "2 + 2 == 4"][..], &["submit", "arithmetic"]] {
+        let mut waiting = Process::start(&mut cluster.client(words));
+        waiting.wait_until_printed("add --embedded");
+        waiting.wait_until_printed("waits for another worker");
+        succeeds(&cluster.run_client(&[words, &["--embedded", "--no-gpu"]].concat()));
+    }
 }

@@ -239,6 +239,16 @@ impl Cluster {
         Process::start(&mut self.client(&["submit", job, "--out", out, "--json"]))
     }
 
+    /// Writes a list of expressions into the folder in which clients run, and returns its name.
+    ///
+    /// # Panics
+    /// If the file cannot be written.
+    #[must_use]
+    pub fn list_file<'n>(&self, name: &'n str, text: &str) -> &'n str {
+        std::fs::write(self.folder.path().join(name), text).expect("the folder is writable");
+        name
+    }
+
     /// Runs a client command to completion.
     #[must_use]
     pub fn run_client(&self, arguments: &[&str]) -> Output {

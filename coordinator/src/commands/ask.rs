@@ -127,7 +127,7 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
         Ok(answered) => interruptible(deliver(&client, arguments, &answered, started.elapsed())).await,
         Err(CommandError::Interrupted) => {
             let latest = latest.borrow().clone();
-            interruptible(keep_bound(&client, arguments, latest)).await.and(Err(CommandError::Interrupted))
+            keep_bound(&client, arguments, latest).await
         }
         Err(error) => Err(error),
     };
@@ -208,30 +208,28 @@ async fn deliver(
     })
 }
 
-/// Says what an interrupted search has settled, and writes its proof to the folder of `--out`.
+/// Says what an interrupted search has settled, and writes its proof to the folder of `--out`. Returns the exit code if it
+/// has written that.
 async fn keep_bound(
     client: &Client,
     arguments: &Ask,
     latest: Option<QuestionProgress>,
-) -> Result<(), CommandError> {
+) -> Result<u8, CommandError> {
     let Some(QuestionProgress { job, progress: JobProgress { search: Some(search), .. } }) = latest else {
-        return Ok(());
+        return Err(CommandError::Interrupted);
     };
-    match &arguments.out {
-        Some(folder) if search.settled.is_some() => {
-            let written = Box::pin(client.interim_results_into(job, folder)).await?;
-            eprintln!("{}", written.conclusion.sentence);
-            name_folder(&written);
-        }
-        Some(_) => eprintln!("{}", search.describe()),
-        None => {
-            eprintln!(
-                "{}; `--out DIR` or `coordinator submit` would keep a proof of that",
-                search.describe()
-            );
-        }
-    }
-    Ok(())
+    let Some(folder) = arguments.out.as_ref().filter(|_| search.settled.is_some()) else {
+        let advice = arguments
+            .out
+            .is_none()
+            .then_some("; `--out DIR` or `coordinator submit` would keep a proof of that");
+        eprintln!("{}{}", search.describe(), advice.unwrap_or_default());
+        return Err(CommandError::Interrupted);
+    };
+    let written = Box::pin(client.interim_results_into(job, folder)).await?;
+    eprintln!("interrupted; {}", written.conclusion.sentence);
+    name_folder(&written);
+    Ok(NEITHER)
 }
 
 fn name_folder(written: &WrittenResults) {

@@ -4,7 +4,7 @@
 use std::{
     env::{self, consts::EXE_SUFFIX},
     ffi::OsStr,
-    fs,
+    fs, io,
     net::{Ipv4Addr, SocketAddr, TcpStream},
     path::{Path, PathBuf},
     process::{ExitCode, Stdio},
@@ -24,6 +24,7 @@ use crate::{
 };
 
 const EXECUTABLE: &str = "quorate-gateway";
+const HOW_TO_BUILD: &str = "`make build` puts it into target/release, with the other executables";
 /// The system commands that open a URL. `BROWSER` takes precedence.
 const OPENERS: [&str; 2] = ["xdg-open", "open"];
 
@@ -56,7 +57,7 @@ pub(super) fn start(
     {
         command.arg("--host").arg(host);
     }
-    command.spawn().map_err(|source| CommandError::File { action: "start", path, source })
+    command.spawn().map_err(|source| not_started(path, source))
 }
 
 /// Runs the gateway's terminal view.
@@ -72,9 +73,16 @@ pub(super) async fn top(reach: &Reach) -> Result<ExitCode, CommandError> {
         command.env("QUORATE_COORDINATOR", coordinator);
     }
     let ended = command.status().await;
-    let status = ended.map_err(|source| CommandError::File { action: "start", path, source })?;
+    let status = ended.map_err(|source| not_started(path, source))?;
     let code = status.code().and_then(|code| u8::try_from(code).ok());
     Ok(ExitCode::from(code.unwrap_or(INTERRUPTED)))
+}
+
+fn not_started(path: PathBuf, mut source: io::Error) -> CommandError {
+    if source.kind() == io::ErrorKind::NotFound {
+        source = io::Error::new(source.kind(), format!("{source}; {HOW_TO_BUILD}"));
+    }
+    CommandError::File { action: "start", path, source }
 }
 
 fn executable() -> PathBuf {
@@ -139,10 +147,10 @@ pub(super) async fn open(job: Option<&str>, is_read_only: bool) -> Result<ExitCo
 
 /// Returns advice that works beside a coordinator or a peer that is running.
 fn how_to_start() -> String {
-    let building = if executable().exists() { "" } else { ", once `make build` has built it" };
+    let building =
+        if executable().exists() { String::new() } else { format!("; it is missing, and {HOW_TO_BUILD}") };
     format!(
-        "`{EXECUTABLE}` serves the page beside a running coordinator or peer{building}, and so does the flag \
-         `--http 127.0.0.1:7680` at their start"
+        "`{EXECUTABLE}` serves the page beside a running coordinator or peer, and takes the same --state-dir{building}"
     )
 }
 
@@ -150,10 +158,10 @@ fn how_to_start() -> String {
 fn has_stopped(address: &str) -> bool {
     let socket = address.split('/').nth(2).and_then(|host| host.parse::<SocketAddr>().ok());
     let connected = socket.map(|socket| TcpStream::connect_timeout(&socket, Duration::from_secs(1)));
-    matches!(connected, Some(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused)
+    matches!(connected, Some(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused)
 }
 
 /// Replaces a file with one that only its owner can read.
-fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
+fn write_private(path: &Path, text: &str) -> io::Result<()> {
     replace_file(path, text.as_bytes(), FileSync::Never)
 }

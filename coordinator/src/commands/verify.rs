@@ -13,7 +13,7 @@ use job::{
     claims::{Claim, SpelledConstant, WantedDigits},
     policy::Policy,
 };
-use record::certificate::CERTIFICATE_FILE;
+use record::certificate::{CERTIFICATE_FILE, carriage};
 use user_files::{
     digit_file,
     job_file::{CheckedJob, with_format_path},
@@ -24,7 +24,7 @@ use wire::limits::NAME_BYTES_MAX;
 
 use crate::{
     arguments::Verify,
-    client::{report_page, results_folder::VALUE_FILE},
+    client::results_folder::VALUE_FILE,
     commands::submit,
     exit::{CommandError, DONE},
 };
@@ -122,7 +122,7 @@ fn named_by_digits(arguments: &Verify, piped: Option<&PipedInput>) -> Option<Spe
     }
     // A report may show the first digits of a constant.
     let constant = match piped {
-        Some(PipedInput(beginning)) if report_page::is_report(beginning) => return None,
+        Some(PipedInput(beginning)) if carriage::is_report(beginning) => return None,
         Some(PipedInput(beginning)) => digit_file::guess_constant(&beginning[..])?,
         None if file.is_file() && !is_report(file) => digit_file::guess_constant(File::open(file).ok()?)?,
         None => return None,
@@ -134,7 +134,7 @@ fn named_by_digits(arguments: &Verify, piped: Option<&PipedInput>) -> Option<Spe
 fn is_report(path: &Path) -> bool {
     let mut beginning = Vec::new();
     let read = File::open(path).and_then(|file| file.take(PipedInput::BYTES_MAX).read_to_end(&mut beginning));
-    read.is_ok() && report_page::is_report(&beginning)
+    read.is_ok() && carriage::is_report(&beginning)
 }
 
 fn has_flags_of_claim(arguments: &Verify) -> bool {

@@ -633,13 +633,17 @@ impl RunningPeer {
 fn print_missing_workers(peers: usize) {
     let Policy { quorum, replicas, .. } = Policy::default();
     let peers = u32::try_from(peers).unwrap_or(u32::MAX);
-    if peers < replicas {
-        println!(
-            "by default a job needs {quorum} workers that agree, and {replicas} to outvote a wrong one; the peers have {peers}, so \
-             add {} more, or other workers",
-            replicas - peers
-        );
-    }
+    let advice = if peers < quorum {
+        format!("so add at least {} more, or other workers", quorum - peers)
+    } else if peers < replicas {
+        format!("so add {} more for that, or other workers", replicas - peers)
+    } else {
+        return;
+    };
+    println!(
+        "by default a job needs {quorum} workers that agree, and {replicas} to outvote a wrong one; the peers have {peers}, \
+         {advice}"
+    );
 }
 
 async fn next_step(step: &mut Option<BoxFuture<'static, CopyStep>>) -> CopyStep {

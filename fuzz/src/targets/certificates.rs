@@ -4,6 +4,7 @@
 use std::{io::Cursor, ops::Range};
 
 use record::{
+    certificate::carriage,
     certificate::{self, CertificateBuilder, CertificateFault, CertificateHead},
     ledger::Entry,
     verdict::TaskCertificate,
@@ -109,3 +110,18 @@ fn build(
     }
     builder.finish(&seeds::coordinator())
 }
+
+pub(super) const REPORT_PAGES: FuzzTarget = FuzzTarget {
+    name: "report_pages",
+    read: |bytes| {
+        let carried = carriage::carried_certificate(bytes);
+        assert!(carried.is_err() || carriage::is_report(bytes));
+        classify(&carried)
+    },
+    seeds: || {
+        let mut page = b"<a ".to_vec();
+        carriage::write_attribute(&[7; 200][..], &mut page).expect("memory takes all");
+        vec![page]
+    },
+    memory: MemoryBound::TEXT.and(MemoryBound::TEXT),
+};

@@ -69,6 +69,8 @@ pub const ALL: &[FuzzTarget] = &[
     program_files::SCRIPTS,
     program_files::PACKED_PROGRAMS,
     texts::CLOSED_FORMS,
+    statements::VALUE_TABLES,
+    certificates::REPORT_PAGES,
 ];
 
 /// Checks that the error has a message.

@@ -3,8 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use expression::{
-    Definitions, Dialect, DividendPart, ErrorKind, Expression, Form, Header, LimitKind, LogicFormula,
-    ParseError, PostfixStep, Scan, Statement, Values, is_expression,
+    AssertedParts, Definitions, Dialect, DividendPart, ErrorKind, Expression, Form, Header, LimitKind,
+    LogicFormula, ParseError, PostfixStep, Scan, Statement, TableRows, ValueTable, Values, is_expression,
+    left_out_ends,
     limits::{EXPRESSION_DEPTH_MAX, REMAINDER_DEPTH_MAX, SERIES_PARAMETERS_MAX},
     needs_later_dialect, parse, parse_basic, parse_body, parse_in, parse_scan, split_last_operand, typed,
 };
@@ -37,7 +38,40 @@ pub(super) const DEFINITIONS: FuzzTarget = FuzzTarget {
     memory: TWO_PARSES,
 };
 
+pub(super) const VALUE_TABLES: FuzzTarget = FuzzTarget {
+    name: "value_tables",
+    read: |bytes| table(&String::from_utf8_lossy(bytes)),
+    seeds: || {
+        texts(&[
+            "let f(k) = k!: table(n in [1, -2, 1/3]: f(n) + sum(n in 1..n: n))",
+            "table(d in divisors(12) if d > 1: d != 3)",
+        ])
+    },
+    memory: TWO_PARSES,
+};
+
+/// Checks that the first row of a valid table is an expression.
+fn table(text: &str) -> FuzzResult {
+    // A range of a few bytes may have a million rows.
+    let may_be_long = text.split(':').any(|part| part.contains("table") && part.contains(".."));
+    let table = match (!may_be_long).then(|| ValueTable::parse(text)).flatten() {
+        Some(Ok(table)) => table,
+        Some(Err(error)) => return check_parse_error(&error, text),
+        None => return FuzzResult::Refused,
+    };
+    let value = match &table.rows {
+        TableRows::Listed(rows) => rows[0].clone(),
+        TableRows::Found(_) => "-1".to_owned(),
+    };
+    if let Some(row) = table.list(&[value], 2 * text.len()) {
+        assert!(is_expression(&row), "{row:?}");
+    }
+    FuzzResult::Valid
+}
+
 fn statement(text: &str) -> FuzzResult {
+    let _ = left_out_ends::notes(text);
+    let _ = AssertedParts::of(text, Dialect::default());
     let plain = typed::normalize(text);
     let _ = typed::notes(&plain).count();
     if let Some(ambiguity) = typed::find_ambiguity(&plain) {

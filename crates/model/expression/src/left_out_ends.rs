@@ -1,13 +1,15 @@
 //! Words the notes on ranges of integers that are written with `..`. Such a range leaves its end out, whereas Maple, GAP, Magma
 //! and Sage include it.
 
+use winnow::stream::Location;
+
 use crate::{
     BinaryOperator, Dialect, PostfixStep,
-    folding::fold,
+    folding::{Folded, fold},
     grammar::{RangeWithoutEnd, scope::NameScope, token::shortened},
     limits::EXPRESSION_BYTES_MAX,
     running::run_without_hints,
-    value_table::table_or_statement,
+    value_table::{leading_lets, table_or_statement},
 };
 
 /// Every such note ends with these words.
@@ -42,9 +44,18 @@ pub(crate) fn notes_in<'t>(text: &'t str, dialect: Dialect, scope: NameScope<'t>
         return Vec::new();
     }
     // A definition fails to parse as a statement, but only at its end.
-    let (_, state) = run_without_hints(text, dialect, scope, table_or_statement);
+    let mut lets = None;
+    let (_, state) = run_without_hints(text, dialect, scope, |input| {
+        lets = Some((leading_lets(input)?, input.current_token_start()));
+        table_or_statement(input)
+    });
+    // Within a `let`, the same slots may hold the parameters of a function.
+    let known = |range: &RangeWithoutEnd| match &lets {
+        Some((known, end)) if range.start >= *end => &known[..],
+        _ => &[],
+    };
     let mut notes = Vec::new();
-    for note in state.ranges_without_end.iter().map(|range| note(text, range)) {
+    for note in state.ranges_without_end.iter().map(|range| note(text, range, known(range))) {
         if !add(&mut notes, note) {
             break;
         }
@@ -52,12 +63,12 @@ pub(crate) fn notes_in<'t>(text: &'t str, dialect: Dialect, scope: NameScope<'t>
     notes
 }
 
-fn note(text: &str, range: &RangeWithoutEnd) -> String {
+fn note(text: &str, range: &RangeWithoutEnd, known: &[Folded]) -> String {
     let end = &text[range.end_span.clone()];
     let adds_one =
         range.end.steps().ends_with(&[PostfixStep::Integer(1), PostfixStep::Binary(BinaryOperator::Add)]);
     let without_one = end.strip_suffix('1').and_then(|rest| rest.trim_end().strip_suffix('+'));
-    let last = match (fold(&range.end, &[]).ok().and_then(|end| end.checked_sub(1)), without_one) {
+    let last = match (fold(&range.end, known).ok().and_then(|end| end.checked_sub(1)), without_one) {
         (Some(last), _) => last.to_string(),
         (None, Some(last)) if adds_one => format!("`{}`", shortened(last.trim_end())),
         (None, _) => format!("`{} - 1`", shortened(end)),

@@ -72,8 +72,7 @@ impl ValueTable {
             let mut copied = 0;
             for span in &self.uses {
                 list.push_str(&self.term[copied..span.start]);
-                // `5!=3` would be ambiguous.
-                if is_natural && !self.term[span.end..].starts_with("!=") {
+                if is_natural {
                     list.push_str(value);
                 } else {
                     list.extend(["(", value, ")"]);
@@ -96,7 +95,7 @@ pub(crate) fn table_or_statement(input: &mut ParserInput<'_>) -> Parsed<()> {
 }
 
 /// Returns their values.
-fn leading_lets(input: &mut ParserInput<'_>) -> Parsed<Vec<Folded>> {
+pub(crate) fn leading_lets(input: &mut ParserInput<'_>) -> Parsed<Vec<Folded>> {
     let mut constants = Vec::new();
     while at_keyword(input, "let") {
         constants.extend(binding(input)?);

@@ -117,13 +117,15 @@ fn the_worst_answer_of_a_list_leads_and_the_other_bad_ones_are_remarks() {
 
 #[test]
 fn sides_that_agree_leave_an_order_undecided_and_an_equality_unproven() {
-    for (line, expected) in [
-        ("cos(pi/2) > 0", "the order is undecided"),
-        ("0 <= sin(pi) < 1", "the order is undecided"),
-        ("cos(pi/2) == 0", "equality is neither proven nor disproven"),
-        ("cos(pi/2) == 0 and 1 < 2", "an equality or an order is undecided"),
+    let alike = "the sides cannot be told apart in 100 digits";
+    let agrees = "agrees to 100 digits";
+    for (line, expected, finding) in [
+        ("cos(pi/2) > 0", "the order is undecided", alike),
+        ("0 <= sin(pi) < 1", "the order is undecided", alike),
+        ("cos(pi/2) == 0", "equality is neither proven nor disproven", agrees),
+        ("cos(pi/2) == 0 and 1 < 2", "an equality or an order is undecided", agrees),
     ] {
-        let sentence = format!("undecided: {expected} in `{line}`: agrees to 100 digits");
+        let sentence = format!("undecided: {expected} in `{line}`: {finding}");
         assert_says(&conclude_lines(line, &[AGREES]), Undecided, &sentence);
     }
 }
@@ -247,7 +249,7 @@ proptest! {
         ),
     ) {
         let outcomes: Vec<_> = answers.iter().map(|answer| Some(Outcome::Answers(vec![answer.clone()?]))).collect();
-        let conclusion = conclude(&plan_of_lines(&"1 == 1\n".repeat(answers.len())), &outcomes);
+        let conclusion = conclude(&plan_of_lines(&"pi == pi\n".repeat(answers.len())), &outcomes);
         let has = |answer| answers.contains(&answer);
         let expected = match () {
             () if has(Some(FALSE)) => DoesNotHold,
@@ -261,4 +263,84 @@ proptest! {
         prop_assert_eq!(text.contains("agrees to 100 digits"), has(Some(AGREES)), "{}", text);
         prop_assert_eq!(text.contains("too few workers"), has(None), "{}", text);
     }
+}
+
+/// Returns the lead of a statement with this answer, and whether the statement counts as true.
+fn lead_of(statement: &str, answer: &Answer) -> (String, bool) {
+    let line = format!("{answer}\t{statement}\n");
+    let plan = plan_of_lines(statement);
+    let open = plan.answered_lines(&line).next().and_then(|line| line.open).expect("the answer is open");
+    assert_eq!(open.finding.contains("agrees"), open.lead.contains("agrees"), "{statement}");
+    (open.lead, open.is_presumed)
+}
+
+#[test]
+fn only_asserted_equations_are_said_to_agree() {
+    for statement in [
+        "pi == 4*atan(1)",
+        "pi == 4*atan(1) == 2*asin(1)",
+        "pi == 4*atan(1) and 1/3 < 1/2 and not is_prime(91)",
+        "for p in 2..=10^6 if is_prime(p) and sigma(p) > 3: sin(p)^2 + cos(p)^2 == 1",
+        "all(a in [1/2, pi]: exp(ln(a)) == a)",
+        "let same(x, y) = x == y: same(pi, 4*atan(1))",
+        "integral(x in 0..1: if(x < 1/pi, 1, 0)) == 1/pi",
+        "sum(k in 1..=10: 1/k) == 7381/2520",
+    ] {
+        assert_eq!(lead_of(statement, &AGREES), ("agrees to 100 digits".to_owned(), true), "{statement}");
+    }
+    for statement in [
+        "pi != 4*atan(1)",
+        "pi <= 4*atan(1)",
+        "not pi == 4*atan(1)",
+        "pi == 4*atan(1) or 1 > 2",
+        "pi == 4*atan(1) and pi > 4*atan(1)",
+        "(pi == 4*atan(1)) == (1 > 2)",
+        "exists(n in 1..=3: pi == 4*atan(1))",
+        "find n in 1..=3: pi == 4*atan(1)",
+        "for n in 1..=3 if pi == 4*atan(1): sqrt(2) == 1",
+        "for n in 1..=999 if is_prime(2^n + 3): sqrt(n) == 1",
+        "let x = pi: let differs(y) = y != x: differs(4*atan(1)) and e == exp(1)",
+        "count(n in 1..=10: pi != 4*atan(1)) == 10",
+    ] {
+        assert_eq!(lead_of(statement, &AGREES), ("undecided".to_owned(), false), "{statement}");
+    }
+}
+
+#[test]
+fn an_equation_counts_as_true_only_with_all_digits_that_were_asked_for() {
+    for digits in [1, 10, 99] {
+        let fewer = Answer::Agrees { digits, checksum: CHECKSUM };
+        assert_eq!(lead_of("pi == 4*atan(1)", &fewer), (fewer.to_string(), false));
+    }
+    let near_zero = Answer::NearZero { exponent: -100, checksum: CHECKSUM };
+    assert_eq!(lead_of("sin(pi) == 0", &near_zero), (near_zero.to_string(), false));
+    assert_eq!(lead_of("sin(pi) != 0", &near_zero), ("undecided".to_owned(), false));
+}
+
+#[test]
+fn a_probable_prime_counts_as_true_only_where_it_is_asserted() {
+    for statement in ["is_prime(10^150 + 67)", "for n in 1..=9: is_prime(2^(200*n) + 3) and n > 0"] {
+        assert_eq!(lead_of(statement, &PROBABLE), ("probably prime".to_owned(), true), "{statement}");
+    }
+    for statement in [
+        "not is_prime(10^150 + 67)",
+        "is_prime(10^150 + 67) == (1 > 2)",
+        "is_prime(10^150 + 67) and pi != 4*atan(1)",
+        "all(n in [10^150 + 67] if is_prime(n): 1 == 2)",
+        "count(n in 1..=1000: is_prime(2^n + 3)) == 0",
+    ] {
+        assert_eq!(lead_of(statement, &PROBABLE), ("undecided".to_owned(), false), "{statement}");
+    }
+}
+
+#[test]
+fn a_list_is_presumed_only_if_every_unproven_line_is() {
+    let lead = |conclusion: Conclusion| (conclusion.lead, conclusion.presumed);
+    let agreeing = conclude_lines("1 < 2\npi == 4*atan(1)\n", &[TRUE, AGREES]);
+    assert_eq!(lead(agreeing), (Some("agrees to 100 digits".to_owned()), Some(true)));
+    let lines = "let f(x) = x != 4*atan(1)\npi == 4*atan(1)\nf(pi)\n";
+    assert_eq!(lead(conclude_lines(lines, &[AGREES, AGREES])), (Some("undecided".to_owned()), Some(false)));
+    assert_eq!(lead(conclude_lines("1 > 2\npi == 4*atan(1)\n", &[FALSE, AGREES])), (None, None));
+    let unanswered = conclude(&plan_of_lines(lines), &[Some(Outcome::Answers(vec![AGREES])), None]);
+    assert_eq!(lead(unanswered), (None, None));
 }

@@ -10,6 +10,7 @@
 //! as streams. A declared length allocates no memory before its bytes have been read.
 
 mod audits;
+pub mod carriage;
 mod check;
 mod complete;
 mod drops;

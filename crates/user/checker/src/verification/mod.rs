@@ -19,17 +19,13 @@ use std::{
     sync::Arc,
 };
 
-use client::{
-    exit::CommandError,
-    report::FormulaCaveats,
-    report_page::{CarriageError, ValueExcerpt},
-};
+use client::{exit::CommandError, report::FormulaCaveats, report_page::ValueExcerpt};
 use job::{
     JobSpec,
     plan::{Plan, ResultAssembler, ValueForm, VoteEnding},
     policy::Electorate,
 };
-use record::certificate::{CertificateFault, CertificateReader, Findings};
+use record::certificate::{CertificateFault, CertificateReader, Findings, carriage::CarriageError};
 use user_files::kinds::run_outputs::{self, OUTPUTS_DIR, OutputComparison, OutputMismatch};
 use wire::{
     conclusion::Conclusion, digest::Digest, identity::NodeId, limits::REPORTED_VALUE_BYTES_MAX,

@@ -3,14 +3,16 @@
 use std::io::{self, Cursor, Read};
 
 use client::{
-    report_page::{self, CarriageError, ExcerptLine, ValueExcerpt},
+    report_page::{ExcerptLine, ValueExcerpt},
     summary::printable,
 };
-use record::certificate::CERTIFICATE_MAGIC;
+use record::certificate::{
+    CERTIFICATE_MAGIC,
+    carriage::{self, CarriageError},
+};
 use wire::limits::REPORT_PAGE_BYTES_MAX;
 
-pub(super) const UNCHECKED_TEXT: &str = "only the certificate in this report was checked, and its visible text was not; \
-                                         compare that text with the question and the answer here";
+pub(super) const UNCHECKED_TEXT: &str = "the visible text of this report was not checked; the question and the answer here come from the certificate in it";
 
 /// The certificate that a file is, or carries.
 pub(super) struct OpenedCertificate {
@@ -27,8 +29,8 @@ pub(super) fn open(mut file: Box<dyn Read + Send>) -> io::Result<Result<OpenedCe
         return Ok(Ok(OpenedCertificate { input, is_from_report: false }));
     }
     file.take(REPORT_PAGE_BYTES_MAX).read_to_end(&mut bytes)?;
-    let is_from_report = report_page::is_report(&bytes);
-    let certificate = if is_from_report { report_page::carried_certificate(&bytes) } else { Ok(bytes) };
+    let is_from_report = carriage::is_report(&bytes);
+    let certificate = if is_from_report { carriage::carried_certificate(&bytes) } else { Ok(bytes) };
     Ok(certificate.map(|bytes| OpenedCertificate { input: Box::new(Cursor::new(bytes)), is_from_report }))
 }
 

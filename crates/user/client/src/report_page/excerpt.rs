@@ -69,6 +69,11 @@ impl ValueExcerpt {
         Self { lines, more_lines, digest: None }
     }
 
+    /// Returns the line of a job that asks one thing.
+    pub(super) fn only_line(&self) -> Option<&ExcerptLine> {
+        self.lines.first().filter(|_| self.lines.len() == 1 && self.more_lines == 0)
+    }
+
     /// Says what is left out, if anything is.
     #[must_use]
     pub fn omission(&self) -> Option<String> {

@@ -1,7 +1,6 @@
 //! Writes `report.html`, a result for people to read. It is one file, which loads nothing and runs no script, and it carries
 //! the certificate. Only that certificate can be checked: anybody can change the text around it.
 
-mod carriage;
 mod excerpt;
 
 use std::{
@@ -13,7 +12,10 @@ use std::{
 };
 
 use job::plan::{Plan, ValueForm};
-use record::report::{DissenterReport, JobReport, SupporterReport};
+use record::{
+    certificate::carriage,
+    report::{DissenterReport, JobReport, SupporterReport},
+};
 use wire::{
     conclusion::{Conclusion, ConclusionKind},
     identity::NodeId,
@@ -22,10 +24,7 @@ use wire::{
     thousands::{counted, with_commas},
 };
 
-pub use self::{
-    carriage::{CarriageError, carried_certificate, is_report},
-    excerpt::{ExcerptLine, ValueExcerpt},
-};
+pub use self::excerpt::{ExcerptLine, ValueExcerpt};
 use crate::unproven::unproven_claims;
 
 pub const PAGE_FILE: &str = "report.html";
@@ -90,7 +89,7 @@ impl ResultPage<'_> {
         self.write_result(&excerpt, out)?;
         self.write_workers(out)?;
         self.write_proof(out)?;
-        self.write_citation(out)?;
+        self.write_citation(&excerpt, out)?;
         self.write_job(out)?;
         self.write_certificate(out)?;
         writeln!(out, "</main>\n</body>\n</html>")?;
@@ -137,18 +136,13 @@ impl ResultPage<'_> {
             ConclusionKind::Value | ConclusionKind::Undecided => "value",
         };
         writeln!(out, "<section class=\"result {class}\">")?;
-        let only = excerpt.lines.first().filter(|_| excerpt.lines.len() == 1 && excerpt.more_lines == 0);
-        if let Some(ExcerptLine { question, .. }) = only {
+        let only = excerpt.only_line();
+        let lead = self.short_answer(excerpt).map_or(sentence, |line| &line.answer);
+        if let Some(ExcerptLine { question, .. }) =
+            only.filter(|line| lead != sentence || !lead.contains(&line.question))
+        {
             writeln!(out, "<p class=\"question\">{}</p>", Escaped(question))?;
         }
-        // Only the conclusion speaks of a missing outcome, or of a failed run.
-        let is_answered = bounds.is_empty() && self.report.is_complete() && self.conclusion.answers.is_some();
-        let lead = match only {
-            Some(ExcerptLine { answer, .. }) if is_answered && answer.chars().count() <= LEAD_CHARS_MAX => {
-                answer
-            }
-            _ => sentence,
-        };
         writeln!(out, "<p class=\"lead\">{}</p>", Sentence(lead))?;
         if lead != sentence && self.conclusion.lead.as_ref() == Some(lead) {
             writeln!(out, "<p>That is evidence, and no proof.</p>")?;
@@ -175,6 +169,15 @@ impl ResultPage<'_> {
             Some(digest) if self.value.exists() => self.write_digits(digest, out),
             _ => Ok(()),
         }
+    }
+
+    /// Returns the job's only expression, if its answer is short and says all. Only the conclusion speaks of a bound, or of a
+    /// missing outcome.
+    fn short_answer<'e>(&self, excerpt: &'e ValueExcerpt) -> Option<&'e ExcerptLine> {
+        let is_answered = self.conclusion.answers.is_some()
+            && self.conclusion.bounds.is_empty()
+            && self.report.is_complete();
+        excerpt.only_line().filter(|line| is_answered && line.answer.chars().count() <= LEAD_CHARS_MAX)
     }
 
     /// Reads only both ends of the file, which may take gigabytes.
@@ -209,7 +212,7 @@ impl ResultPage<'_> {
                 write!(out, "<tr><td>{}</td><td>{}</td>", Escaped(name), Escaped(operator))?;
                 writeln!(
                     out,
-                    "<td>{}</td><td><code>{}</code></td></tr>",
+                    "<td>{}</td><td class=\"key\">{}</td></tr>",
                     with_commas(*tasks),
                     Escaped(worker)
                 )?;
@@ -277,14 +280,15 @@ impl ResultPage<'_> {
         )
     }
 
-    fn write_citation(&self, out: &mut impl Write) -> io::Result<()> {
+    fn write_citation(&self, excerpt: &ValueExcerpt, out: &mut impl Write) -> io::Result<()> {
         let JobReport { job, job_id, .. } = self.report;
+        let result = match self.short_answer(excerpt) {
+            Some(ExcerptLine { question, answer, .. }) => format!("`{question}`: {answer}"),
+            None => capitalised(&self.conclusion.sentence),
+        };
+        let version = env!("CARGO_PKG_VERSION");
         let date = self.date().map(|date| format!(", {date}")).unwrap_or_default();
-        let line = format!(
-            "{}. Quorate {}, job {job}, id {job_id}{date}.",
-            capitalised(&self.conclusion.sentence),
-            env!("CARGO_PKG_VERSION")
-        );
+        let line = format!("{result}. Quorate {version}, job {job}, id {job_id}{date}.");
         writeln!(out, "<h2>How to cite it</h2>\n<blockquote>{}</blockquote>", Sentence(&line))
     }
 

@@ -1,4 +1,4 @@
-//! Puts a certificate into a report, as the target of a link, and takes it out again.
+//! Puts a certificate into a `report.html`, as the target of a link, and takes it out again.
 
 use std::io::{self, Read, Write};
 
@@ -7,7 +7,7 @@ use memchr::memmem;
 use wire::limits::CARRIED_CERTIFICATE_BYTES_MAX;
 
 /// Every report has this tag in its head.
-pub(super) const GENERATOR: &str = r#"<meta name="generator" content="Quorate">"#;
+pub const GENERATOR: &str = r#"<meta name="generator" content="Quorate">"#;
 /// The certificate follows these bytes, up to the next quotation mark. Users' text cannot have them, since it is escaped.
 const MARK: &str = r#"href="data:application/x-quorate-certificate;base64,"#;
 /// A whole number of lines in base64.
@@ -27,7 +27,10 @@ pub enum CarriageError {
 }
 
 /// Writes the attribute `href` with the certificate.
-pub(super) fn write_attribute(mut certificate: impl Read, out: &mut impl Write) -> io::Result<()> {
+///
+/// # Errors
+/// If reading or writing fails.
+pub fn write_attribute(mut certificate: impl Read, out: &mut impl Write) -> io::Result<()> {
     out.write_all(MARK.as_bytes())?;
     let mut chunk = Vec::new();
     while certificate.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk)? > 0 {
