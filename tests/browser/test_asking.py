@@ -286,7 +286,7 @@ class Answers(AskingTest):
         browser.drop("#question", forged)
         browser.wait(says("#answer", "The certificate holds"))
         self.assertEqual(self.texts("#carried :is(dt, dd)"), ["2^61 - 1", "2305843009213693951"])
-        self.assertRegex(browser.text("#carried .remarks"), "visible text was not")
+        self.assertRegex(browser.text("#carried .remarks"), "visible text.* not checked")
         self.assert_usable()
 
     def test_markup_and_marks_of_direction_stay_text(self) -> None:
