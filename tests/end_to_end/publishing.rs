@@ -130,6 +130,7 @@ fn users_text_stays_text_in_reports_and_terminals() {
     for text in [&report, &printed(&output), &workers] {
         assert!(text.contains("\\u202eada") && !text.contains(['\u{202e}', '\u{2067}']), "{text}");
     }
+    assert!(!cluster.coordinator().recent_output().contains('\u{202e}'));
     assert_eq!(cluster.worker_status(name)["name"], name);
     succeeds(&cluster.run_client(&["propose", "key", name]));
     assert_eq!(succeeds(&cluster.run_client(&["get", "key"])), name, "a script gets the value itself");

@@ -1,4 +1,4 @@
-"""The notebook runs in a real kernel, and its outputs are those that the continued fraction of pi gives."""
+"""The notebook runs in a real kernel, and its outputs follow from the continued fraction of pi."""
 
 from __future__ import annotations
 

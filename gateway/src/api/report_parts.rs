@@ -162,7 +162,7 @@ pub(crate) async fn summary(
     let Ok(Value::Object(mut other_report_fields)) = serde_json::to_value(&head) else {
         return Err(unreadable(&io::ErrorKind::InvalidData.into()));
     };
-    other_report_fields.retain(|name, _| !matches!(&**name, "verdicts" | "worth" | "tasks"));
+    other_report_fields.retain(|name, _| !matches!(&**name, "verdicts" | "worth" | "tasks" | "supporters"));
     Ok(Json(JobSummary {
         files: result.files(head.tasks),
         conclusion: result.conclusion,

@@ -50,7 +50,7 @@ def file_of(expressions: Expression | Iterable[Expression], values: SymbolValues
 
 
 def _question_of(answer: Testable) -> str:
-    """An answer stands for its question, which has all digits and not only those that were shown."""
+    """An answer stands for its question, which has all digits and not only the shown ones."""
     reading = answer._read()
     if not reading.stands_alone:
         raise CannotSendError('a line of a job may use the definitions of earlier lines; give its `["expression"]`, with any of them in front')

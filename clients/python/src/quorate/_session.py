@@ -20,7 +20,7 @@ from ._rules import (
 from ._waiting import BlockingConnection, complete
 
 _LOCAL_WORKERS = 3
-#: A local cluster that ends copies the files of so many of its last questions whose answers are still in use.
+#: A local cluster that ends copies the files of at most this many questions: the last ones whose answers are still in use.
 _KEPT_QUESTIONS_MAX = 50
 
 

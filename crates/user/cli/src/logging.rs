@@ -2,7 +2,10 @@
 
 mod history;
 
-use std::sync::OnceLock;
+use std::{
+    io::{self, Write},
+    sync::OnceLock,
+};
 
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
@@ -89,6 +92,20 @@ fn env_filter(filter: &str) -> EnvFilter {
     EnvFilter::new(format!("openraft=off,quinn_udp=off,{}", history::with_moved_modules(filter)))
 }
 
+/// Writes each event to standard error, with its direction marks made visible. Events quote the names of workers.
+struct LogWriter;
+
+impl Write for LogWriter {
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let text = String::from_utf8_lossy(event);
+        io::stderr().write_all(crate::output::with_visible_marks(&text).as_bytes()).map(|()| event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        io::stderr().flush()
+    }
+}
+
 static FLAGS: OnceLock<Vec<String>> = OnceLock::new();
 
 /// Returns the flags with which a child process logs as this one does.
@@ -100,8 +117,8 @@ pub(crate) fn start(filter: &str, format: LogFormat) {
     let format_name = if format == LogFormat::Json { "json" } else { "human" };
     FLAGS.get_or_init(|| vec![format!("--log={filter}"), format!("--log-format={format_name}")]);
     let filter = env_filter(filter);
-    let logs = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
-    let has_colours = crate::output::takes_ansi_codes(&std::io::stderr());
+    let logs = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| LogWriter);
+    let has_colours = crate::output::takes_ansi_codes(&io::stderr());
     // If standard error is closed, reporting that error would panic the logging thread.
     let logs = logs.with_ansi(has_colours).log_internal_errors(false);
     // A second call in the same process has no effect.

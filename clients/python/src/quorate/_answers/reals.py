@@ -12,7 +12,7 @@ from enum import Enum
 from fractions import Fraction
 from typing import Any
 
-#: No setting makes Python refuse an integer of so many digits.
+#: No setting makes Python refuse an integer with this number of digits.
 PLAIN_DIGITS_MAX = 640
 #: A larger power of ten is not written out.
 EXPONENT_MAX = 10**7
@@ -150,7 +150,7 @@ class Real:
         return None if context.subtract(shown, unit) <= other <= context.add(shown, unit) else False
 
     def binary(self, bits: int, rounding: str) -> Any:
-        """The tuple that mpmath has for a number of so many bits."""
+        """The tuple that mpmath has for a number with this precision in bits."""
         libmp = importlib.import_module("mpmath.libmp")
         if "e" not in self.text:
             fraction = self.fraction()
