@@ -91,7 +91,9 @@ impl ViewedGateway {
 
     /// Returns the bytes of the document, its style and the scripts that it imports.
     fn page_bytes(&self) -> Result<usize, Box<dyn Error + Send + Sync>> {
-        let mut paths = vec!["/".to_owned(), "/page.css".to_owned(), "/page/page.js".to_owned()];
+        let mut paths = ["/", "/page.css", "/page/work.css", "/page/ask.css", "/page/page.js"]
+            .map(str::to_owned)
+            .to_vec();
         let mut bytes = 0;
         let mut next = 0;
         while let Some(path) = paths.get(next) {
