@@ -73,7 +73,7 @@ fn three_peers_decide_a_default_job_and_a_stopped_leader_hands_over() {
     let mut cluster = PeerCluster::start(1, &PATIENT);
     cluster.process(0).wait_until_printed("coordinator token --peer --state-dir ");
     cluster.process(0).wait_until_printed("coordinator peer --join @token");
-    cluster.process(0).wait_until_printed("add 2 more");
+    cluster.process(0).wait_until_printed("add at least 1 more");
     cluster.add(&[]);
     let coordinators_token = output_of(&cluster, 0, &["token", "--coordinator"]);
     cluster.launch(2, &["--join", &coordinators_token]);

@@ -96,4 +96,6 @@ no_input_breaks! {
     the_reader_of_scripts: "scripts",
     the_reader_of_packed_programs: "packed_programs",
     the_parser_of_closed_forms: "closed_forms",
+    the_parser_of_tables: "value_tables",
+    the_reader_of_report_pages: "report_pages",
 }

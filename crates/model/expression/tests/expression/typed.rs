@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use expression::{
-    ParseError, hints, parse, parse_body,
+    ParseError, ValueTable, hints, parse, parse_body,
     typed::{Note, find_ambiguity, normalize, notes},
 };
 use proptest::prelude::*;
@@ -40,7 +40,8 @@ fn every_hint_is_triggered_and_its_suggestion_parses() {
             .map(|letter| format!("let {letter} = 2: "))
             .concat();
         let forms = forms.map(|form| format!("{placeholders}{form}"));
-        assert!(forms.iter().any(|form| parse(form).is_ok()), "`{written}` does not parse: {remedy}");
+        let is_valid = |form: &String| parse(form).is_ok() || matches!(ValueTable::parse(form), Some(Ok(_)));
+        assert!(forms.iter().any(is_valid), "`{written}` does not parse: {remedy}");
     }
 }
 

@@ -68,11 +68,11 @@ fn result(plan: &Plan, outcomes: &[Option<Outcome>]) -> (String, Conclusion) {
     (String::from_utf8(value).expect("text"), conclusion)
 }
 
-const FOR: &str = "for n in 0..40: n != 15";
+const FOR: &str = "for n in 0..=39: n != 15";
 
 #[test]
 fn an_end_makes_the_rest_of_its_own_search_superfluous() {
-    let lines = [FOR, "count(n in 0..40: 1 // (n - 15) > 0) == 1", FOR];
+    let lines = [FOR, "count(n in 0..=39: 1 // (n - 15) > 0) == 1", FOR];
     let plan = plan(&lines, Version::Seventh);
     let superfluous = |index, value| plan.superfluous_after(index, &outcome(&plan, index, refusal_at(value)));
     assert_eq!(superfluous(1, 15), 2..4);
