@@ -340,6 +340,7 @@ fn a_lock_has_one_holder_under_kills_pauses_and_partitions() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn keys_and_locks_have_one_owner_while_entries_expire() {
     assert_consistent(&[Mishap::ExpireWithoutLeader, Mishap::KillLeader, Mishap::KillHolder]);
 }

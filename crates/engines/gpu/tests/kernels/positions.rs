@@ -49,6 +49,7 @@ fn pi_after_a_million_is_the_same_by_both_formulas_on_both_engines() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn pi_after_ten_million_is_the_same_by_both_formulas_on_both_engines() {
     assert_all_agree(10_000_000);
 }

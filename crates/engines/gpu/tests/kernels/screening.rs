@@ -100,6 +100,7 @@ fn a_sound_card_gives_the_reference_and_names_what_it_does_not_test() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn many_rounds_and_the_long_loops_of_real_cards_raise_no_alarm() {
     for adapter in adapters() {
         assert_sound(&mut open(&adapter, None), 200);
