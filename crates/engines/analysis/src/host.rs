@@ -7,7 +7,7 @@ use job::expressions::{Message, Refusal, RefusalKind, Words};
 use rug::Rational;
 
 use crate::{
-    history::Methods,
+    choices::Methods,
     numbers::{Interval, IntervalError},
 };
 

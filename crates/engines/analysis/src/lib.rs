@@ -18,12 +18,12 @@
 #![forbid(unsafe_code)]
 
 mod bernoulli;
+mod choices;
 mod constant;
 mod differences;
 mod evaluation;
 mod expansion;
 mod formula;
-mod history;
 mod host;
 mod integral;
 mod numbers;
@@ -38,8 +38,8 @@ mod taylor;
 mod tests;
 
 pub use self::{
+    choices::Methods,
     formula::{Builder, Term},
-    history::Methods,
     host::{Failure, Host, Table},
     numbers::{Complex, Interval, IntervalError, IntervalSign},
     problem::Problem,

@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, rc::Rc};
 use expression::NamedConstant;
 use rug::{Integer, Rational, ops::Pow};
 
-use crate::{formula::Op, history::Methods, special::Special};
+use crate::{choices::Methods, formula::Op, special::Special};
 
 /// The most monomials and atoms of a form, at any depth.
 const SIZE_MAX: usize = 48;

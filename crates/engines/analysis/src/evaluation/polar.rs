@@ -9,8 +9,8 @@ use rug::Float;
 
 use super::Values;
 use crate::{
+    choices::Methods,
     formula::{Formula, Node, Op},
-    history::Methods,
     host::{Result, unclear},
     numbers::{BOUND_BITS, Complex, Interval, infinity, upper},
     special::{Special, rough_logarithm},

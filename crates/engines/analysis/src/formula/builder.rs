@@ -6,7 +6,7 @@ use expression::{Function, NamedConstant};
 use rug::Rational;
 
 use super::{Formula, Node, Op, Term};
-use crate::history::Methods;
+use crate::choices::Methods;
 
 #[derive(Debug, Default)]
 pub struct Builder {
