@@ -1,20 +1,16 @@
 //! Runs the known-answer tests of generated kernels. Together the statements call every function of `shaders/scan/`, and
-//! use each schedule and both checksums. The expected sums come from exact arithmetic.
+//! use each schedule. The expected sums come from exact arithmetic.
+
+mod history;
 
 use arithmetic::control::Control;
 use evaluator::{
     routine::{PointRun, Routine},
-    scan::{self, CpuOnly, PointRunReport},
+    scan::{self, PointRunReport},
 };
-use job::{
-    answers::Version,
-    expressions::{RangeBody, RangeTask, ScanTask},
-};
+use job::{answers::Version, expressions::ScanTask};
 
-use super::{
-    GpuEngine, GpuError,
-    scan::{KERNEL_NAME, answer_range},
-};
+use super::{GpuEngine, GpuError, scan::KERNEL_NAME};
 
 /// Each comes with its first point. A driver compiles several short kernels sooner than a long one.
 const SUMS: [(&str, i128); 5] = [
@@ -42,8 +38,6 @@ const FACTORS_SUM: (&str, i128) = ("sum(n in 2^21..=2^22: totient(3*n))", 1 << 2
 /// They make two full pieces, of which a sieve derives the second, and a short one.
 const POINTS: u32 = 650;
 const INVOCATION_POINTS: u32 = 5;
-/// It is false near the end of its range.
-const RANGE_BODY: &str = "n^5 % 30 == n % 30 and n != 60";
 /// It is first false after [`POINTS`] points.
 const FALSE_RANGE: &str = "for n in 1..=2^22: n % 977 != 0";
 
@@ -71,16 +65,7 @@ fn widest_routine(task: &ScanTask) -> Option<Routine> {
 impl GpuEngine {
     pub(super) fn check_scan_kernels(&self) -> Result<(), GpuError> {
         SUMS.into_iter().try_for_each(|pair| self.check_sum(pair.0, pair.1))?;
-        let body = RangeBody::new("n", RANGE_BODY);
-        let range = RangeTask { agree_digits: 20, body, first: -64, last: 65, answers: Version::Third };
-        let expected = scan::answer_range(&range, &CpuOnly, &Control::default())?;
-        match answer_range(self, &range, &Control::default()) {
-            Ok(answer) if answer == expected => Ok(()),
-            Err(error) if error.ends_service() => Err(error),
-            found => {
-                Err(self.wrong_sum(format!("`{RANGE_BODY}` gave {found:?}, and should give {expected:?}")))
-            }
-        }
+        history::check_range(self)
     }
 
     /// Repeats the known sums, and looks for a known counterexample. No CPU samples these dispatches.

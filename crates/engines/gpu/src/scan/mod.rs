@@ -41,15 +41,12 @@ mod budget;
 mod cache;
 mod dispatch;
 mod generate;
+mod history;
 mod layout;
 mod primes;
 mod sieve;
 mod sizing;
 mod task;
-
-use arithmetic::control::Control;
-use evaluator::scan;
-use job::expressions::{RangeAnswer, RangeTask};
 
 pub use self::{
     accelerator::GpuAccelerator,
@@ -58,16 +55,6 @@ pub use self::{
 };
 pub(crate) use self::{
     cache::{KERNEL_NAME, ScanKernels},
+    history::answer_range,
     task::{DifferingStatements, resume_scan},
 };
-use crate::{GpuEngine, fault::GpuError};
-
-/// Answers a range of the answer versions 1 to 3.
-pub(crate) fn answer_range(
-    engine: &GpuEngine,
-    task: &RangeTask,
-    control: &Control,
-) -> Result<RangeAnswer, GpuError> {
-    let accelerator = GpuAccelerator::new(engine, control);
-    scan::answer_range(task, &accelerator, control)
-}

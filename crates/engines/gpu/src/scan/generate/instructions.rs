@@ -10,8 +10,9 @@ use expression::{BinaryOperator, Comparison, Function, Goal};
 use rug::Integer;
 
 use super::{
+    history,
     integers::{ShaderInteger, ShaderVariable, unsigned},
-    limbs::{LIMB_BITS, Limb, ShaderWriter},
+    limbs::{Limb, ShaderWriter},
     words::{EVALUATE, SCREEN},
 };
 use crate::scan::{
@@ -87,7 +88,7 @@ pub(super) fn point_function(
         ChecksumKind::Folded => {
             writer.variable_with(unsigned(u32::BITS), &ShaderInteger::constant(STATE_START))
         }
-        ChecksumKind::Mixed => writer.variable_with(unsigned(u64::BITS), &ShaderInteger::constant(0)),
+        ChecksumKind::Mixed => history::new_state(&mut writer),
     };
     let registers = vec![RegisterState::Unwritten; routine.registers.len()];
     let mut translator = RoutineTranslator {
@@ -403,38 +404,28 @@ impl RoutineTranslator<'_> {
 
     fn absorb(&mut self, value: &ShaderInteger) {
         let writer = &mut self.writer;
+        if self.routine.checksum == ChecksumKind::Mixed {
+            return history::absorb(writer, &self.state, value);
+        }
         let value = writer.low_bits(value, u128::BITS);
         let state = writer.load(&self.state);
-        let next = match self.routine.checksum {
-            ChecksumKind::Folded => {
-                let mut folded = Limb::ZERO;
-                for (limb, factor) in value.limbs.iter().zip(FOLD_FACTORS) {
-                    let term = writer.limb_multiply(*limb, Limb::Constant(factor));
-                    folded = writer.limb_add(folded, term);
-                }
-                let mixed = writer.limb_xor(state.limbs[0], folded);
-                let product = writer.limb_multiply(mixed, Limb::Constant(STATE_FACTOR));
-                let shifted = writer.limb_shift_right(product, STATE_SHIFT);
-                vec![writer.limb_xor(product, shifted)]
-            }
-            ChecksumKind::Mixed => {
-                let call = format!("mixed_absorb({}, {})", state.word(0), value.double());
-                let next = writer.name(&call);
-                writer.limbs_of_word(&next).into()
-            }
-        };
+        let mut folded = Limb::ZERO;
+        for (limb, factor) in value.limbs.iter().zip(FOLD_FACTORS) {
+            let term = writer.limb_multiply(*limb, Limb::Constant(factor));
+            folded = writer.limb_add(folded, term);
+        }
+        let combined = writer.limb_xor(state.limbs[0], folded);
+        let product = writer.limb_multiply(combined, Limb::Constant(STATE_FACTOR));
+        let shifted = writer.limb_shift_right(product, STATE_SHIFT);
+        let next = vec![writer.limb_xor(product, shifted)];
         writer.store(&self.state, &ShaderInteger::new(next, state.bounds));
     }
 
     fn write_checksum(&mut self) {
         let writer = &mut self.writer;
-        let state = writer.load(&self.state);
         let checksum = match self.routine.checksum {
-            ChecksumKind::Folded => state,
-            ChecksumKind::Mixed => {
-                let checksum = writer.name(&format!("mixed_checksum({})", state.word(0)));
-                ShaderInteger::new(writer.limbs_of_double(&checksum), unsigned(4 * LIMB_BITS))
-            }
+            ChecksumKind::Folded => writer.load(&self.state),
+            ChecksumKind::Mixed => history::point_checksum(writer, &self.state),
         };
         write_array(writer, "totals.checksum", &checksum, &self.layout.checksum);
     }

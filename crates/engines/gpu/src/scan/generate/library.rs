@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{
+    history,
     schedule::LaneSchedule,
     steps::counting_code,
     words::{EVALUATE, LOOP_KEYWORDS, SCREEN, identifiers},
@@ -16,7 +17,7 @@ const TEMPLATES: [&str; 7] = [
     include_str!("../../../../../../shaders/scan/double_division.wgsl"),
     include_str!("../../../../../../shaders/scan/gcd.wgsl"),
     include_str!("../../../../../../shaders/scan/primes.wgsl"),
-    include_str!("../../../../../../shaders/scan/mixed_checksum.wgsl"),
+    history::TEMPLATE,
     include_str!("../../../../../../shaders/scan/kernel.wgsl"),
 ];
 const STRIDED: &str = include_str!("../../../../../../shaders/scan/strided.wgsl");

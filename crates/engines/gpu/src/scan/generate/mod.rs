@@ -13,6 +13,7 @@
 
 mod division;
 mod functions;
+mod history;
 mod instructions;
 mod integers;
 mod library;

@@ -1,4 +1,4 @@
-// Computes the checksum of the ranges of answer versions 1 to 3. The module `expression::evidence` of crates/engines/evaluator
+// Computes the checksum of the ranges of answer versions 1 to 3. The module `checksum::history` of crates/engines/evaluator
 // defines it.
 
 // The finalizer of SplitMix64.
