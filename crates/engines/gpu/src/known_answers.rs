@@ -106,7 +106,8 @@ impl GpuEngine {
         Err(self.wrong_answer(Shader::DigitExtraction, difference))
     }
 
-    /// Runs the known-answer tests of the kernel for residues of expressions, which no task uses.
+    /// Runs the known-answer tests of the kernel `residues`, before `worker bench` measures it. It belongs to no
+    /// family: the only task that runs it is a screening, which must see every wrong bit.
     ///
     /// # Errors
     /// Returns [`GpuError::WrongAnswer`], or another [`GpuError`] if the device fails.

@@ -1,5 +1,6 @@
 //! Drives the `residues` and `series_residues` kernels, which evaluate integer expressions and segments of a
-//! series modulo many numbers.
+//! series modulo many numbers. Audits use `series_residues`. `residues` serves `worker bench` and the screening's test
+//! of that name, whose checksums are signed and compared between machines.
 //!
 //! Each kernel has its own dispatch pacing. A segment is split across invocations and the pieces are joined
 //! in order, so the split does not affect the residues. The CPU evaluates expressions that exceed the kernel's
