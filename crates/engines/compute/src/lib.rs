@@ -4,6 +4,7 @@
 //! [`audit`] tests the outcomes.
 
 pub mod audit;
+mod choices;
 pub mod engine;
 mod kinds;
 pub mod programs;

@@ -21,7 +21,10 @@ use wire::{
 };
 
 use super::history;
-use crate::programs::{NotRun, Preparation, ProgramLaunch};
+use crate::{
+    choices::{PreparationRule, SandboxChoices},
+    programs::{NotRun, Preparation, ProgramLaunch},
+};
 
 /// One of the two programs of a job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,10 +93,14 @@ impl<'t> LaunchParts<'t> {
                 );
             }
             chain.push(script_arguments(task, role, name), source.bytes.to_vec(), mounts.len());
-        } else if history::has_run_setup(task) && code.may_prepare() {
-            chain.push(Vec::new(), Vec::new(), mounts.len());
-        } else {
-            chain.preparations.extend(history::preparation(task, code, long));
+        } else if code.may_prepare() {
+            match SandboxChoices::of(setup.rules).preparation {
+                PreparationRule::Chained => chain.push(Vec::new(), Vec::new(), mounts.len()),
+                PreparationRule::WithinRunLimits => {
+                    chain.preparations.push(history::preparation(task, code, long));
+                }
+                PreparationRule::Never => {}
+            }
         }
         let preparations = chain.preparations;
         let data = mounts.iter().map(|mount| mount.locate(pieces)).collect::<Result<_, _>>()?;

@@ -22,6 +22,7 @@ use wire::{digest::Digest, formula::Formula, limits::PROGRAM_INPUT_BYTES_MAX};
 
 use self::launch::{LaunchParts, ProgramRole};
 use crate::{
+    choices::SandboxChoices,
     kinds::{
         AuditAbort, AuditFault, Challenge, Strength,
         traits::{ComputeKind, EngineError},
@@ -64,7 +65,8 @@ impl ComputeKind for ProgramTask {
     }
 
     fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
-        let scratch_mib = if history::has_run_setup(self) { self.setup.sandbox.scratch_mib } else { 0 };
+        let sandbox = &self.setup.sandbox;
+        let scratch_mib = if SandboxChoices::of(sandbox.rules).has_scratch { sandbox.scratch_mib } else { 0 };
         let run = (u64::from(self.bounds.memory_mib) + u64::from(scratch_mib)) * 1024 * 1024;
         let has_script = self.setup.script.is_some() || self.setup.check_script.is_some();
         let python = if has_script { PYTHON_BYTES } else { 0 };
