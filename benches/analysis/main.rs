@@ -6,7 +6,7 @@
 use std::{error::Error, io};
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use quorate_benches::executable::own_cpu_s;
 
 const DIGITS_DEFAULT: &str = "100";

@@ -2,7 +2,7 @@
 
 use arithmetic::control::Control;
 use compute::engine::run_on_cpu;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{
     answers::Version,
     expressions::{Answer, Batch},

@@ -21,11 +21,11 @@ use super::{
     task::{Choice, Comparison},
     written::value_of,
 };
-use crate::expression::{
-    EvalStop,
-    point::{Carried, PointEvaluator, PointResult, PointRules, PointValue, Untested, VariableValues},
-    quick::WordFraction,
-    tables::TaskTables,
+use crate::{
+    budget::work::EvalStop,
+    interpreter::tables::TaskTables,
+    points::point::{Carried, PointEvaluator, PointResult, PointRules, PointValue, Untested, VariableValues},
+    values::quick::WordFraction,
 };
 
 /// A [`PointEvaluator`] that compares some of its results with the reference. It dereferences to the evaluator for the methods that

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     ball::Ball,
-    expression::tables::ScanTables,
+    interpreter::tables::ScanTables,
     lanes::{LaneCode, LaneRequest, LaneResult, SeenPoint},
     routine::PointRun,
 };

@@ -18,7 +18,7 @@ use super::{
     task::Choice,
     written::{Loop, value_of},
 };
-use crate::expression::{fixed::FixedValue, point::Carried, tables::Page};
+use crate::{interpreter::tables::Page, points::point::Carried, values::fixed::FixedValue};
 
 /// The number of the first table among the parts of a [`ComparedPlace`].
 const FIRST_TABLE_PART: usize = 100;

@@ -13,7 +13,7 @@ use job::expressions::{ScanTask, ScanValue};
 use reference::{Evaluation, Value};
 use rug::{Integer, Rational};
 
-use crate::expression::fixed::from_bytes;
+use crate::values::fixed::from_bytes;
 
 /// The precision with which the reference evaluates a point.
 pub(super) const PRECISION_BITS: u32 = 256;

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     ball::Ball,
-    expression::MixedEvidence,
+    interpreter::evidence::MixedEvidence,
     routine::{ChecksumKind, PointRun, PointTotals},
     sieve::with_newer_instructions,
 };

@@ -43,7 +43,7 @@ use expression::{Goal, Scan};
 
 use crate::{
     cache::ScanCache,
-    expression::tables::ScanTables,
+    interpreter::tables::ScanTables,
     routine::{PointRun, Routine},
 };
 

@@ -19,7 +19,7 @@ use super::{
     sieving::BlockSieves,
     tables::HeldPages,
 };
-use crate::expression::MixedEvidence;
+use crate::interpreter::evidence::MixedEvidence;
 
 /// A loop looks for a cancellation after this many turns.
 const REPEATS_MAX: u32 = 256;

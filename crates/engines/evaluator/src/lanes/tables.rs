@@ -1,4 +1,4 @@
-//! Reads the entries of a scan's [tables](crate::expression::tables) into the lanes.
+//! Reads the entries of a scan's [tables](crate::interpreter::tables) into the lanes.
 
 use std::{cell::Cell, sync::Arc};
 
@@ -9,7 +9,7 @@ use super::{
     scalar::{ScalarLanes, two_limbs},
 };
 use crate::{
-    expression::tables::{Page, ScanTables},
+    interpreter::tables::{Page, ScanTables},
     routine::{EntryPart, NO_ENTRY, PointRun},
 };
 

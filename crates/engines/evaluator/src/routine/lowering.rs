@@ -37,8 +37,8 @@ use super::{
     polynomial::PendingPolynomial,
 };
 use crate::{
-    expression::{
-        AnswerRules,
+    budget::rules::AnswerRules,
+    values::{
         closed::{ClosedArithmetic, ClosedValue},
         work_bounds::EnclosureCosts,
     },

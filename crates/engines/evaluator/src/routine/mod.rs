@@ -34,5 +34,5 @@ pub use crate::{
         ChecksumKind, FOLD_FACTORS, FoldedChecksum, NEARNESS_SCALE, PrecisePoints, STATE_FACTOR, STATE_SHIFT,
         STATE_START, SideRule,
     },
-    expression::tables::{EntryPart, NO_ENTRY},
+    interpreter::tables::{EntryPart, NO_ENTRY},
 };

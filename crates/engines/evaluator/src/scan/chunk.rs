@@ -5,9 +5,7 @@ use expression::Goal;
 
 use super::{part::ScanPart, tiers::RoutineTiers};
 use crate::{
-    comparison::ComparedEvaluator,
-    expression::{fixed::FixedValue, point::Untested},
-    routine::PointRun,
+    comparison::ComparedEvaluator, points::point::Untested, routine::PointRun, values::fixed::FixedValue,
 };
 
 #[derive(Clone, Copy)]

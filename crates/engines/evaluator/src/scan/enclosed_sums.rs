@@ -7,8 +7,10 @@ use arithmetic::control::Cancelled;
 
 use super::{lazy_sums::LazySums, running::SumTerms};
 use crate::{
-    expression::{fixed::FixedValue, point::Carried, tables::Changes},
+    interpreter::tables::Changes,
+    points::point::Carried,
     routine::{INPUT_BITS_MAX, PointRun},
+    values::fixed::FixedValue,
 };
 
 const STRETCH_POINTS_MAX: u32 = 1 << 16;

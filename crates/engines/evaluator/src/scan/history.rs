@@ -12,8 +12,11 @@ use super::{
     scanner::{BlockScanner, ScanTuning},
 };
 use crate::{
+    budget::{rules::AnswerRules, work::EvalStop},
     comparison::ComparedEvaluator,
-    expression::{AnswerRules, EvalStop, history, point::PointRules, range_checksum},
+    interpreter::evidence::range_checksum,
+    points::point::PointRules,
+    values::history,
 };
 
 /// Answers with the first value at which the body is false or refused, or else the first at which it is unsettled. An

@@ -10,10 +10,12 @@ use job::expressions::{Refusal, RefusalKind, Words};
 
 use super::running::SumTerms;
 use crate::comparison::ComparedEvaluator;
-use crate::expression::{
-    EvalStop,
-    fixed::FixedValue,
-    point::{Carried, PointResult, SUM_TERMS_MAX, Untested, VariableValues, missing_sum, missing_sum_index},
+use crate::{
+    budget::work::EvalStop,
+    points::point::{
+        Carried, PointResult, SUM_TERMS_MAX, Untested, VariableValues, missing_sum, missing_sum_index,
+    },
+    values::fixed::FixedValue,
 };
 
 /// The most terms that a sum adds before the first point of a row, if it starts anew in each row.

@@ -27,11 +27,9 @@ use super::{
     walk::{PointRow, PointWalk},
 };
 use crate::{
+    budget::work::EvalStop,
     comparison::{ComparedEvaluator, Comparison},
-    expression::{
-        EvalStop,
-        point::{EXACT_POINT_UNITS, PointRules, PointValue, Untested},
-    },
+    points::point::{EXACT_POINT_UNITS, PointRules, PointValue, Untested},
     routine::PointRun,
 };
 

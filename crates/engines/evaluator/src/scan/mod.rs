@@ -44,8 +44,9 @@ use self::{
     walk::PointWalk,
 };
 use crate::{
+    budget::{rules::AnswerRules, work::EvalStop},
     comparison::{Choice, ComparedEvaluator, Comparison},
-    expression::{AnswerRules, EvalStop, point::PointRules},
+    points::point::PointRules,
     routine::{PointRun, Routine},
 };
 

@@ -37,12 +37,10 @@ use super::{
     walk::{PointRow, PointWalk},
 };
 use crate::{
-    expression::{
-        EvalStop,
-        fixed::FixedValue,
-        point::{Carried, PointResult, SUM_TERMS_MAX, SumsRead, UNREAD_TERM_UNITS_MAX, Untested},
-    },
+    budget::work::EvalStop,
+    points::point::{Carried, PointResult, SUM_TERMS_MAX, SumsRead, UNREAD_TERM_UNITS_MAX, Untested},
     routine::{FoldedChecksum, PointRun},
+    values::fixed::FixedValue,
 };
 
 /// A batch has this many chunks for each thread.

@@ -10,12 +10,10 @@ use rug::Integer;
 use wire::limits::BLOCK_VALUE_BITS_MAX;
 
 use crate::{
-    expression::{
-        EvalStop,
-        fixed::{FixedValue, from_bytes, to_bytes},
-        point::{PointResult, PointValue},
-    },
+    budget::work::EvalStop,
+    points::point::{PointResult, PointValue},
     routine::PointTotals,
+    values::fixed::{FixedValue, from_bytes, to_bytes},
 };
 
 /// A sum of fewer than 2^64 terms of this size fits a block.

@@ -7,11 +7,9 @@ use expression::Scan;
 use job::expressions::{Coverage, HeaderCoverage};
 
 use crate::{
+    budget::work::EvalStop,
     comparison::ComparedEvaluator,
-    expression::{
-        EvalStop,
-        point::{PointResult, PointValue, Untested},
-    },
+    points::point::{PointResult, PointValue, Untested},
 };
 
 pub(super) struct PlainSums<'s> {

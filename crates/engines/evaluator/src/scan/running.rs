@@ -15,13 +15,10 @@ use wire::limits::CARRIED_BITS_MAX;
 
 use super::{chunk::PointCursor, stage::FilteredStage};
 use crate::{
-    expression::{
-        EvalStop,
-        fixed::FixedValue,
-        point::{Carried, PointValue, Untested},
-        unsettled_refusal,
-    },
+    budget::work::EvalStop,
+    points::point::{Carried, PointValue, Untested},
     routine::PointRun,
+    values::{fixed::FixedValue, truth::unsettled_refusal},
 };
 
 /// A thread takes so many terms at a time.

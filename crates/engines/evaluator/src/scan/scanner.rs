@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     comparison::ComparedEvaluator,
-    expression::point::{PointRules, Untested},
+    points::point::{PointRules, Untested},
     routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
 

@@ -11,11 +11,9 @@ use job::expressions::Coverage;
 
 use super::{chunk::PointCursor, tiers::RoutineTiers};
 use crate::{
+    budget::work::EvalStop,
     comparison::ComparedEvaluator,
-    expression::{
-        EvalStop,
-        point::{PointValue, Untested},
-    },
+    points::point::{PointValue, Untested},
     routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
 

@@ -9,7 +9,7 @@ use expression::Goal;
 use job::expressions::{ScanValue, ValueTotal};
 use rug::{Assign, Integer, Rational};
 
-use crate::expression::{
+use crate::values::{
     fixed::{FixedValue, fraction_between, from_bytes, to_bytes},
     quick::WordFraction,
 };

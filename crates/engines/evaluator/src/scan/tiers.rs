@@ -12,8 +12,8 @@ use arithmetic::control::Cancelled;
 
 use crate::{
     comparison::Subject,
-    expression::point::PointEvaluator,
     lanes::{LaneCode, LaneRequest, LaneResult},
+    points::point::PointEvaluator,
     routine::{Expectation, PointRun, Routine, RoutineSource},
 };
 

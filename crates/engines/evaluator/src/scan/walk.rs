@@ -12,11 +12,9 @@ use wire::limits::TASK_SCAN_VALUES_MAX;
 
 use super::accelerator::BatchShape;
 use crate::{
+    budget::work::EvalStop,
     comparison::ComparedEvaluator,
-    expression::{
-        EvalStop,
-        point::{Untested, VariableValues},
-    },
+    points::point::{Untested, VariableValues},
     routine::PointRun,
 };
 

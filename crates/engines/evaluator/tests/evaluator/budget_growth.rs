@@ -1,7 +1,7 @@
 //! Tests which work gets a larger budget when many digits are compared.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{answers::Version, expressions::budget_growth};
 
 fn ask(statement: &str, agree_digits: u32, answers: Version) -> String {

@@ -2,8 +2,8 @@
 
 use arithmetic::control::{Cancelled, Control};
 use evaluator::{
+    answer::{AnswerRules, answer},
     comparison::{Judgement, PlainCheck, PlainTime, PrintedAnswer, uncompared_points},
-    expression::{AnswerRules, answer},
     routine::{PointRun, Routine},
     scan::{
         Accelerator, BatchShape, CpuOnly, PointRunReport, ScanError, ScanProgress, compare_around,

@@ -1,7 +1,7 @@
 //! Tests that a definition means the same as the formula that it stands for, and is as quick.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{answers::Version, expressions::Answer};
 use proptest::{prelude::*, sample::select};
 

@@ -2,7 +2,7 @@
 //! digits two sides diverge, and what the checksum covers.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{
     answers::Version,
     expressions::{Answer, Checksum, RefusalKind},

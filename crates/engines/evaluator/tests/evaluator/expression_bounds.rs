@@ -2,7 +2,7 @@
 //! every thread, and that no expression overflows a small stack.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{
     answers::Version,
     expressions::{Answer, Message, Refusal, RefusalKind},

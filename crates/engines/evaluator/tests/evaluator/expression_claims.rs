@@ -3,7 +3,7 @@
 
 use arithmetic::control::Control;
 use evaluator::{
-    expression::{AnswerRules, answer_knowing},
+    answer::{AnswerRules, answer_knowing},
     scan::{CpuOnly, ScanProgress, scan_task},
 };
 use job::{

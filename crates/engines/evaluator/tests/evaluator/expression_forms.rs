@@ -4,7 +4,7 @@ mod reference;
 
 use arithmetic::control::Control;
 use evaluator::{
-    expression::{AnswerRules, answer},
+    answer::{AnswerRules, answer},
     routine::FoldedChecksum,
     scan,
     words::{STEP_UNITS, TURN_UNITS, WIDE_STEP_UNITS},

@@ -3,7 +3,7 @@
 //! Known values come from PARI/GP.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{
     answers::Version,
     expressions::{Answer, RefusalKind},

@@ -5,7 +5,7 @@
 //! the same expression with a point in every literal serves as the reference.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{expressions::Answer, outcome::Outcome};
 use proptest::prelude::*;
 

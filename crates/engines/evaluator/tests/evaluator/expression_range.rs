@@ -265,9 +265,9 @@ proptest! {
         count in 0_i128..12,
     ) {
         let last = first.saturating_add(count);
-        let rules = evaluator::expression::AnswerRules { agree_digits: 50, answers: Version::Second, work: 1 };
+        let rules = evaluator::answer::AnswerRules { agree_digits: 50, answers: Version::Second, work: 1 };
         let statement = format!("for n in {first}..={last}: {body}");
-        let exact = evaluator::expression::answer(&statement, rules, &Control::default()).unwrap();
+        let exact = evaluator::answer::answer(&statement, rules, &Control::default()).unwrap();
         let answer = match ask(&body, first..=last) {
             RangeAnswer::AllTrue { checksum } => Answer::True { checksum },
             RangeAnswer::Counterexample { checksum, .. } => Answer::False { equal_digits: None, checksum },

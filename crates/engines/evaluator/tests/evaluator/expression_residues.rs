@@ -2,7 +2,7 @@
 //! never reported as true, and are otherwise refused like any oversized expression.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::expressions::{Answer, Checksum, RefusalKind};
 use proptest::prelude::*;
 use rug::Integer;

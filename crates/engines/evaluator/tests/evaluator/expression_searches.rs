@@ -2,7 +2,7 @@
 //! that reaches into its dividend. PARI/GP gave the known answers.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{
     answers::Version,
     expressions::{Answer, AnswerNote, RefusalKind},

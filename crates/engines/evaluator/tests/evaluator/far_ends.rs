@@ -1,7 +1,7 @@
 //! Tests searches whose end no cluster reaches. Each statement runs as a job, with all its stages.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{answers::Version, expressions::Answer};
 
 use crate::released_answers::{ask, ask_in, assert_answers};

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use arithmetic::control::Control;
 use evaluator::{
-    expression::{AnswerRules, answer_knowing},
+    answer::{AnswerRules, answer_knowing},
     scan::{CpuOnly, ScanProgress, answer_range, scan_block_exactly, scan_task},
 };
 use job::{

@@ -1,7 +1,7 @@
 //! Tests which scans a line requests, and that shared, running and resumed evaluation agree with plain evaluation.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer, answer_knowing};
+use evaluator::answer::{AnswerRules, answer, answer_knowing};
 use job::{
     answers::Version,
     expressions::{

@@ -2,7 +2,7 @@
 
 use arithmetic::control::Control;
 use evaluator::{
-    expression::{AnswerRules, answer_knowing},
+    answer::{AnswerRules, answer_knowing},
     scan::{
         BlockStart, CpuOnly, ScanProgress, compare_every_point, scan_block_exactly, scan_block_from,
         scan_task,

@@ -6,8 +6,8 @@ use arithmetic::{
     parallel::note_helpers,
 };
 use evaluator::{
+    answer::{AnswerRules, IntegerAnswers, answer_knowing},
     comparison::{compare_line, compare_lines},
-    expression::{self, AnswerRules, IntegerAnswers},
 };
 use job::{
     expressions::{Answer, Batch, ComparedPlace, Difference},
@@ -40,7 +40,7 @@ impl ComputeKind for Batch {
         let Some(text) = self.expressions.iter().nth(index) else { return Ok(None) };
         let answer = match IntegerAnswers::default().answer(text) {
             Some(answer) => answer,
-            None => expression::answer_knowing(text, rules(self), &self.known, control)?,
+            None => answer_knowing(text, rules(self), &self.known, control)?,
         };
         let difference = compare_line(self, index, &answer, control);
         // A cancelled reference has found nothing.
@@ -74,7 +74,7 @@ impl ComputeKind for Batch {
             if sampled.next_if_eq(&number).is_none() {
                 continue;
             }
-            let computed = expression::answer_knowing(text, rules(self), &self.known, challenge.control)?;
+            let computed = answer_knowing(text, rules(self), &self.known, challenge.control)?;
             if computed != *answer {
                 let claimed = answer.to_string();
                 let computed = computed.to_string();
@@ -117,7 +117,7 @@ fn answers(batch: &Batch, control: &Control) -> Result<BatchAnswers, Cancelled> 
     let slow_answers: Result<Vec<Answer>, Cancelled> = remaining
         .into_par_iter()
         .inspect(note_helpers())
-        .map(|text| expression::answer_knowing(text, rules, &batch.known, control))
+        .map(|text| answer_knowing(text, rules, &batch.known, control))
         .collect();
     let mut slow_answers = slow_answers?.into_iter();
     let slow = (0..fast_answers.len()).filter(|index| fast_answers[*index].is_none()).collect();

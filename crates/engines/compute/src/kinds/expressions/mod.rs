@@ -1,4 +1,4 @@
-//! Computes and audits tasks that evaluate expressions, in batches or over ranges. [`evaluator::expression`]
+//! Computes and audits tasks that evaluate expressions, in batches or over ranges. [`evaluator::answer`]
 //! evaluates them, and an audit recomputes a sample.
 
 mod batch;

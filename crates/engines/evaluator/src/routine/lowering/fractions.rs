@@ -9,11 +9,11 @@ use super::{
     number::{Fraction, Number},
 };
 use crate::{
-    expression::work_bounds::ExactSize,
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
     },
+    values::work_bounds::ExactSize,
 };
 
 impl Lowering<'_> {

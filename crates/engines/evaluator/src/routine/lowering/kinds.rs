@@ -8,13 +8,13 @@ use super::{
 };
 use crate::{
     ball::Ball,
-    expression::{closed::ClosedValue, work_bounds::ExactSize},
     routine::{
         SideRule,
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
         code::{BallOperation, Instruction, Register},
     },
+    values::{closed::ClosedValue, work_bounds::ExactSize},
     words::{self, WIDE_BITS_MAX},
 };
 

@@ -3,12 +3,12 @@
 use rug::{Integer, Rational};
 
 use crate::{
-    expression::{closed::ClosedValue, work_bounds::ExactSize},
     routine::{
         bounds::IntegerBounds,
         builder::{Bounded, RoutineBuilder},
         polynomial::PendingPolynomial,
     },
+    values::{closed::ClosedValue, work_bounds::ExactSize},
 };
 
 #[derive(Debug, Clone)]

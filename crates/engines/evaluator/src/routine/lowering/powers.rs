@@ -9,13 +9,13 @@ use super::{
     reals::{RealStep, exact_ball},
 };
 use crate::{
-    expression::work_bounds::ExactSize,
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
         code::BallOperation as B,
         polynomial::PendingPolynomial,
     },
+    values::work_bounds::ExactSize,
 };
 
 /// A constant exponent with a numerator of up to this many bits takes a root and products, which keep integers exact.

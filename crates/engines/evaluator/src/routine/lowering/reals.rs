@@ -13,12 +13,12 @@ use super::{
 };
 use crate::{
     ball::Ball,
-    expression::work_bounds::ExactSize,
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
         code::{BallOperation as B, INPUT_BITS_MAX},
     },
+    values::work_bounds::ExactSize,
     words,
 };
 

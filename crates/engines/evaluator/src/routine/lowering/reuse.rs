@@ -8,13 +8,13 @@ use super::{
     number::{Expectation, Fraction, Number, Real},
 };
 use crate::{
-    expression::work_bounds::ExactSize,
     routine::{
         EntryPart, NO_ENTRY,
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
         code::{Instruction, Operand, Operation, PackedEntry, Register},
     },
+    values::work_bounds::ExactSize,
     words::{STEP_UNITS, TABLE_READ_UNITS_MAX},
 };
 

@@ -9,12 +9,12 @@ use super::{
     reals::exact_ball,
 };
 use crate::{
-    expression::work_bounds::ExactSize,
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
         code::{BallOperation, Register},
     },
+    values::work_bounds::ExactSize,
 };
 
 /// The state of such a reducer.

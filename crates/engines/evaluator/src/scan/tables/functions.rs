@@ -9,13 +9,11 @@ use rug::Rational;
 
 use super::{ROUTINE_UNITS_MAX, TableComputer, level_of};
 use crate::{
-    expression::{
-        fixed::FixedValue,
-        point::PointValue,
-        tables::{Changes, Page, PageTurns, PageValues},
-    },
+    interpreter::tables::{Changes, Page, PageTurns, PageValues},
     memo::{MemoPage, PagePlace},
+    points::point::PointValue,
     routine::{PackedEntry, PointRun},
+    values::fixed::FixedValue,
 };
 
 /// A function has no entries from this argument on, since the memo could not hold them all.

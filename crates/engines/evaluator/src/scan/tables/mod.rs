@@ -28,11 +28,9 @@ use super::stage::{Stage, StageRules};
 use crate::{
     cache::ScanCache,
     comparison::{ComparedEvaluator, TableSubject},
-    expression::{
-        point::{PointValue, ROUTINE_SPEEDUP, sampled_offset},
-        tables::{Page, TableSource, TaskTables, magnitude},
-    },
+    interpreter::tables::{Page, TableSource, TaskTables, magnitude},
     memo::{MemoPage, PagePlace},
+    points::point::{PointValue, ROUTINE_SPEEDUP, sampled_offset},
 };
 
 /// A task has at most so many tables. The outermost come first.

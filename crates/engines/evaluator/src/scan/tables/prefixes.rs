@@ -19,15 +19,13 @@ use super::{TableComputer, level_of};
 use crate::{
     ball::Ball,
     comparison::PrefixStart,
-    expression::{
-        fixed::FixedValue,
-        point::{Carried, PointValue},
-        tables::{Changes, Page, PageTurns, PageValues},
-    },
+    interpreter::tables::{Changes, Page, PageTurns, PageValues},
     lanes::NO_TERM,
     memo::{MemoPage, PagePlace},
+    points::point::{Carried, PointValue},
     routine::{PackedEntry, PointRun},
     scan::running::EXACT_SUM_BITS,
+    values::fixed::FixedValue,
 };
 
 const PAGE_ENTRIES_MAX: u64 = 1 << 16;

@@ -7,7 +7,7 @@ mod slow_tails;
 mod library;
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::answers::Version;
 
 use crate::expression_claims::ask_in;

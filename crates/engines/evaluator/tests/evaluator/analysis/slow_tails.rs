@@ -1,7 +1,7 @@
 //! Tests tails that fall slowly: those that give all digits, and those whose enclosure stays wide.
 
 use arithmetic::control::Control;
-use evaluator::expression::{AnswerRules, answer};
+use evaluator::answer::{AnswerRules, answer};
 use job::{
     answers::Version,
     expressions::{Answer, AnswerNote},

@@ -1,0 +1,148 @@
+//! Estimates which factor of work would have been enough for an expression that is refused for its work.
+//!
+//! Workers vote on the refusal, so the estimate uses only counted work and exact arithmetic. A range is extrapolated
+//! from the values that it got through. Their cost may grow, as in a sum of sums, so the estimate assumes that each
+//! doubling of their number multiplies the cost as the latest doubling did.
+
+use job::expressions::{Message, Words};
+use rug::{Integer, Rational};
+use wire::limits::WORK_FACTOR_MAX;
+
+use super::work::DeniedCharge;
+
+/// The advice is at least this many times the estimate.
+const MARGIN: u32 = 2;
+/// Without an estimate, the advice is this many times the present factor.
+const BLIND_FACTOR: u32 = 10;
+/// The most by which a doubling is taken to multiply the cost, as it does in four nested ranges.
+const GROWTH_MAX: u32 = 16;
+/// The cost of fewer values says nothing about growth.
+const GROWTH_VALUES_MIN: u64 = 8;
+
+/// The work that has gone into the values of a variable.
+#[derive(Debug)]
+pub(crate) struct RangeProgress {
+    /// Saturates, at more values than any budget covers.
+    values: u64,
+    begun: u64,
+    /// Whether this is a range of `exists` or `all`.
+    may_stop_early: bool,
+    spent_before: u64,
+    /// The cost of the first 2^k values, for the largest k that is reached.
+    latest_units: u64,
+    /// The cost of the first half of those.
+    half_units: u64,
+}
+
+impl RangeProgress {
+    pub(crate) fn new(values: u64, may_stop_early: bool, spent: u64) -> Self {
+        Self { values, begun: 0, may_stop_early, spent_before: spent, latest_units: 0, half_units: 0 }
+    }
+
+    pub(crate) fn begun(&self) -> u64 {
+        self.begun
+    }
+
+    /// Returns the number of values that are not begun.
+    pub(crate) fn remaining(&self) -> u64 {
+        self.values - self.begun
+    }
+
+    #[inline]
+    pub(crate) fn begin_value(&mut self, spent: u64) {
+        if self.begun.is_power_of_two() {
+            self.half_units = self.latest_units;
+            self.latest_units = spent - self.spent_before;
+        }
+        self.begun += 1;
+    }
+
+    /// Estimates the work that is spent at the end of the range, from that at the end of its current value.
+    fn extrapolate(&self, spent: Rational) -> Rational {
+        let growth = if self.begun > GROWTH_VALUES_MIN {
+            Rational::from((self.latest_units, self.half_units.max(1))).clamp(&2, &GROWTH_MAX)
+        } else {
+            Rational::from(2)
+        };
+        let mut units = spent - self.spent_before;
+        let mut covered = self.begun.max(1);
+        while covered < self.values {
+            // The cost is convex, so the chord over a part of a doubling lies above it.
+            let more = covered.min(self.values - covered);
+            units *= Rational::from(&growth - 1) * Rational::from((more, covered)) + 1;
+            units.ceil_mut();
+            covered += more;
+        }
+        units + self.spent_before
+    }
+}
+
+/// The state of an evaluation at the charge that was refused.
+pub(crate) struct WorkSituation<'a> {
+    pub(crate) denied_charge: DeniedCharge,
+    /// The factor of work that the budget includes.
+    pub(crate) factor: u32,
+    /// From the outermost to the innermost.
+    pub(crate) ranges: Vec<&'a RangeProgress>,
+    /// The work that was spent before the outermost iteration that is running.
+    pub(crate) spent_before_iteration: Option<u64>,
+    /// The number of outermost reducers that are still to come.
+    pub(crate) later_reducers: u32,
+}
+
+impl WorkSituation<'_> {
+    pub(crate) fn message(&self) -> Message {
+        let DeniedCharge { limit, spent, denied, .. } = self.denied_charge;
+        let is_dominant = |spent_before: u64| spent - spent_before >= spent / 2;
+        let has_large_charge = denied >= limit / 2;
+        let blind = self.factor.saturating_mul(BLIND_FACTOR);
+        if !has_large_charge && spent >= limit / 2 && self.spent_before_iteration.is_some_and(is_dominant) {
+            return self.suggest(Words::EndlessIteration, blind);
+        }
+
+        let mut units = Rational::from(spent) + denied;
+        let mut is_estimated = has_large_charge;
+        let mut may_stop_early = false;
+        // A short search says nothing about its length, and the ranges around it have paid for earlier ones.
+        for range in
+            self.ranges.iter().rev().filter(|range| !range.may_stop_early || is_dominant(range.spent_before))
+        {
+            units = range.extrapolate(units);
+            is_estimated |= range.begun > 1;
+            may_stop_early |= range.may_stop_early;
+        }
+        let least = self.factor_for(&units);
+        let ample = self.factor_for(&(units * (MARGIN * (1 + self.later_reducers))));
+        if least > WORK_FACTOR_MAX && may_stop_early {
+            self.suggest(Words::UnknownWork, blind)
+        } else if least > WORK_FACTOR_MAX {
+            Words::BeyondAllWork.of([self.shown_limit(), Message::shown(WORK_FACTOR_MAX)])
+        } else if is_estimated {
+            self.suggest(Words::EstimatedWork, ample)
+        } else {
+            self.suggest(Words::UnknownWork, ample.max(blind))
+        }
+    }
+
+    fn shown_limit(&self) -> Message {
+        Message::shown(self.denied_charge.limit * self.denied_charge.growth)
+    }
+
+    fn factor_for(&self, units: &Rational) -> u32 {
+        let factor = Rational::from(units * self.factor) / self.denied_charge.limit.max(1);
+        Integer::from(factor.ceil_ref()).to_u32().unwrap_or(u32::MAX)
+    }
+
+    /// Rounds `factor` up to 1, 2 or 5 times a power of ten.
+    fn suggest(&self, words: Words, factor: u32) -> Message {
+        let limit = self.shown_limit();
+        if self.factor >= WORK_FACTOR_MAX {
+            return Words::TooMuchWork.of([limit]);
+        }
+        let factor = factor.clamp(self.factor + 1, WORK_FACTOR_MAX);
+        let power = 10_u32.pow(factor.ilog10());
+        let round = [1, 2, 5].map(|digit| digit * power).into_iter().find(|round| *round >= factor);
+        let factor = Message::shown(round.unwrap_or(10 * power).min(WORK_FACTOR_MAX));
+        words.of([limit, factor.clone(), factor])
+    }
+}

@@ -1,0 +1,328 @@
+//! Defines the work budget that bounds the cost of an expression, and the ways an evaluation can stop.
+//!
+//! Every operation is charged *before* it runs, in units that are a pure function of its operand sizes. An
+//! expensive operation is therefore refused without running, and every machine refuses at the same step with
+//! the same message. Nothing here measures time. A unit is about a nanosecond on one core of a typical
+//! machine, but only the count matters.
+
+use analysis::{Failure, Table};
+use arithmetic::control::{Cancelled, Control};
+use job::expressions::{Message, Refusal, RefusalKind, Words};
+use rug::{Integer, Rational};
+use wire::limits::{EVALUATION_HELD_BITS_MAX, EXACT_BITS_MAX};
+
+use crate::ranks::RankAccount;
+
+/// The reason that an evaluation ends without a value.
+#[derive(Debug)]
+pub(crate) enum EvalStop {
+    /// The expression is refused, identically on every machine.
+    Refused(Box<Refusal>),
+    Cancelled(Cancelled),
+}
+
+impl From<Cancelled> for EvalStop {
+    fn from(cancelled: Cancelled) -> Self {
+        Self::Cancelled(cancelled)
+    }
+}
+
+/// Only a refusal leaves the crate `analysis` in this way.
+impl From<Failure> for EvalStop {
+    fn from(failure: Failure) -> Self {
+        if let Failure::Refused(refusal) = failure { Self::Refused(refusal) } else { malformed() }
+    }
+}
+
+pub(crate) fn needs_real(name: &str) -> EvalStop {
+    refuse(RefusalKind::Type, Words::NeedsReal.of([name.into()]))
+}
+
+pub(crate) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> EvalStop {
+    EvalStop::Refused(Box::new(Refusal { kind, message: message.into() }))
+}
+
+/// Returns the refusal for something that the parser never emits, such as a step without its operands.
+#[cold]
+pub(crate) fn malformed() -> EvalStop {
+    refuse(RefusalKind::Syntax, Words::Malformed)
+}
+
+/// A charge that a budget has refused.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct DeniedCharge {
+    /// The factor of [`BudgetGrowth`] that applied to the charge, or 1. The other fields do not include it.
+    pub(crate) growth: u64,
+    pub(crate) limit: u64,
+    pub(crate) spent: u64,
+    /// The charge, and any further work that is known to follow it.
+    pub(super) denied: u64,
+}
+
+/// Makes a budget larger for the enclosures that many digits need. All other work keeps the plain budget, so a
+/// statement of integers is shared or refused as early with many digits as with few.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct BudgetGrowth {
+    pub(crate) factor: u64,
+    /// The lowest precision that gets the larger budget.
+    pub(crate) bits_min: u32,
+    pub(crate) bits_max: u32,
+    /// Replaces `bits_max` in an optional computation, which may use up whatever it is given.
+    pub(crate) optional_bits_max: u32,
+}
+
+/// The remaining work budget of an evaluation.
+#[derive(Debug)]
+pub(crate) struct WorkBudget<'c> {
+    control: &'c Control,
+    limit: u64,
+    remaining: u64,
+    denied: Option<u64>,
+    paid_tables: Vec<Table>,
+    /// `None` in the versions that charge each `prime_pi` and `prime` alone.
+    pub(crate) ranks: Option<RankAccount>,
+    /// Whether an enclosure has stayed wider than its precision, because its share of the budget did not suffice.
+    pub(crate) has_fallen_short: bool,
+    /// The cause of the first wide enclosure: one that no precision narrows, because the bound on a tail falls too slowly.
+    pub(crate) wide_cause: Option<Box<Message>>,
+    /// Whether a value may be wide without a known cause, because another task has computed it.
+    pub(crate) doubts_boundaries: bool,
+    /// Where in an integral or a series the charge was refused.
+    pub(crate) denied_place: Option<Box<Message>>,
+    /// Whether special functions use their methods for long values. Answers do not, because their costs are versioned.
+    pub(crate) allows_long_values: bool,
+    pub(crate) growth: Option<BudgetGrowth>,
+    denied_growth: u64,
+}
+
+impl<'c> WorkBudget<'c> {
+    /// Creates a budget of `limit` units. Every charge also checks `control` for cancellation.
+    pub(crate) fn new(limit: u64, control: &'c Control) -> Self {
+        Self {
+            control,
+            limit,
+            remaining: limit,
+            denied: None,
+            paid_tables: Vec::new(),
+            ranks: None,
+            has_fallen_short: false,
+            wide_cause: None,
+            doubts_boundaries: false,
+            denied_place: None,
+            allows_long_values: false,
+            growth: None,
+            denied_growth: 1,
+        }
+    }
+
+    /// Charges for an operation that is about to run.
+    #[inline]
+    pub(crate) fn charge(&mut self, units: u64) -> Result<(), EvalStop> {
+        self.control.check()?;
+        match self.remaining.checked_sub(units) {
+            Some(left) => {
+                self.remaining = left;
+                Ok(())
+            }
+            None => Err(self.deny(units)),
+        }
+    }
+
+    /// Charges for a table, unless this evaluation has paid for it.
+    pub(crate) fn charge_once(&mut self, table: Table, units: u64) -> Result<(), EvalStop> {
+        if !self.paid_tables.contains(&table) {
+            self.charge(units)?;
+            self.paid_tables.push(table);
+        }
+        Ok(())
+    }
+
+    /// Returns the refusal for a charge of `units`.
+    #[cold]
+    pub(crate) fn deny(&mut self, units: u64) -> EvalStop {
+        self.denied = Some(units);
+        self.denied_place = None;
+        self.denied_growth = 1;
+        refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))
+    }
+
+    /// If a charge was refused, notes that the work since `spent_before` and that charge together are needed `times`
+    /// times.
+    pub(crate) fn multiply_need(&mut self, spent_before: u64, times: u64) {
+        let done = self.spent() - spent_before;
+        if let Some(denied) = &mut self.denied {
+            *denied = denied.saturating_add(done).saturating_mul(times).saturating_sub(done);
+        }
+    }
+
+    pub(crate) fn denied_charge(&self) -> Option<DeniedCharge> {
+        self.denied.map(|denied| DeniedCharge {
+            growth: self.denied_growth,
+            limit: self.limit,
+            spent: self.spent(),
+            denied,
+        })
+    }
+
+    pub(crate) fn has_wide_value(&self) -> bool {
+        self.wide_cause.is_some()
+    }
+
+    pub(crate) fn control(&self) -> &'c Control {
+        self.control
+    }
+
+    pub(crate) fn spent(&self) -> u64 {
+        self.limit - self.remaining
+    }
+
+    pub(crate) fn remaining(&self) -> u64 {
+        self.remaining
+    }
+
+    /// Runs an enclosure with the budget for its precision. It uses up the same fraction of the plain budget.
+    pub(crate) fn at_precision<T>(
+        &mut self,
+        bits: u32,
+        enclose: impl FnOnce(&mut Self) -> Result<T, EvalStop>,
+    ) -> Result<T, EvalStop> {
+        let Some(growth) = self.growth.filter(|growth| (growth.bits_min..=growth.bits_max).contains(&bits))
+        else {
+            return enclose(self);
+        };
+        let factor = growth.factor.min(u64::MAX / self.limit.max(1));
+        self.limit *= factor;
+        self.remaining *= factor;
+        let result = self.without_growth(enclose);
+        self.limit /= factor;
+        self.remaining /= factor;
+        if result.is_err() {
+            self.denied = self.denied.map(|units| units.div_ceil(factor));
+            self.denied_growth = factor;
+        }
+        result
+    }
+
+    /// Runs a computation in which no precision makes the budget larger.
+    pub(crate) fn without_growth<T>(&mut self, compute: impl FnOnce(&mut Self) -> T) -> T {
+        let growth = self.growth.take();
+        let result = compute(self);
+        self.growth = growth;
+        result
+    }
+
+    /// Runs an optional computation with `1 / shares` of the remaining budget. Returns `None` if the
+    /// computation exhausts that share or is refused for any other reason.
+    pub(crate) fn attempt<T>(
+        &mut self,
+        shares: u64,
+        attempt: impl FnOnce(&mut Self) -> Result<T, EvalStop>,
+    ) -> Result<Option<T>, EvalStop> {
+        let allowance = self.remaining / shares;
+        let mut part = Self {
+            remaining: allowance,
+            paid_tables: std::mem::take(&mut self.paid_tables),
+            ranks: self.ranks.take(),
+            wide_cause: self.wide_cause.take(),
+            denied_place: None,
+            growth: self.growth.map(|growth| BudgetGrowth { bits_max: growth.optional_bits_max, ..growth }),
+            ..*self
+        };
+        let result = attempt(&mut part);
+        self.remaining -= allowance - part.remaining;
+        self.ranks = part.ranks;
+        self.paid_tables = part.paid_tables;
+        self.has_fallen_short = part.has_fallen_short;
+        self.wide_cause = part.wide_cause;
+        match result {
+            Ok(found) => Ok(Some(found)),
+            Err(EvalStop::Refused(_)) => Ok(None),
+            Err(cancelled) => Err(cancelled),
+        }
+    }
+}
+
+/// Refuses a value whose size bound exceeds `EXACT_BITS_MAX`. `describe` describes the operation and its
+/// operands.
+pub(crate) fn check_bits(bits: u128, describe: impl FnOnce() -> Message) -> Result<(), EvalStop> {
+    if bits <= u128::from(EXACT_BITS_MAX) {
+        return Ok(());
+    }
+    let message = Words::TooManyBits.of([describe(), rounded(bits), Message::shown(EXACT_BITS_MAX)]);
+    Err(refuse(RefusalKind::Size, message))
+}
+
+/// Refuses values that hold more memory together than an evaluation may.
+pub(crate) fn check_held(held_bits: u64) -> Result<(), EvalStop> {
+    if held_bits <= EVALUATION_HELD_BITS_MAX {
+        return Ok(());
+    }
+    Err(refuse(RefusalKind::Size, Words::TooMuchHeld.of([Message::shown(EVALUATION_HELD_BITS_MAX)])))
+}
+
+/// Formats a bit count for a message. Size estimates saturate at `u64::MAX`.
+fn rounded(bits: u128) -> Message {
+    const SPELLED_OUT_END: u128 = 1_000_000_000_000;
+    if bits < SPELLED_OUT_END {
+        Message::shown(bits)
+    } else if bits < u128::from(u64::MAX) {
+        Words::About.of([Message::shown(bits.ilog2())])
+    } else {
+        Words::MoreThan.of([Message::shown(63)])
+    }
+}
+
+/// Returns the bit length of the magnitude. GMP's own function divides, and every exact step asks several times.
+pub(crate) fn integer_bits(value: &Integer) -> u64 {
+    let limbs = value.as_limbs();
+    limbs.last().map_or(0, |top| 8 * size_of_val(limbs) as u64 - u64::from(top.leading_zeros()))
+}
+
+/// Returns the combined bit length of the numerator and the denominator.
+pub(crate) fn bits(value: &Rational) -> u64 {
+    integer_bits(value.numer()) + integer_bits(value.denom())
+}
+
+fn limbs(bits: u64) -> u64 {
+    bits / 64 + 1
+}
+
+/// Returns the cost of one or two passes over a number of this size.
+pub(crate) fn linear_units(bits: u64) -> u64 {
+    10 + limbs(bits)
+}
+
+/// Returns the cost of multiplying or dividing numbers of this size.
+pub(crate) fn product_units(bits: u64) -> u64 {
+    let limbs = limbs(bits);
+    20 + 10 * limbs * u64::from(limbs.ilog2())
+}
+
+/// Returns the cost of a gcd of numbers of this size.
+pub(crate) fn gcd_units(bits: u64) -> u64 {
+    40 + product_units(bits).saturating_mul(u64::from(limbs(bits).ilog2() + 1))
+}
+
+/// Returns the cost of a power modulo a number, for an exponent and a modulus of these sizes.
+pub(crate) fn modular_power_units(exponent_bits: u64, modulus_bits: u64) -> u64 {
+    (exponent_bits + 1).saturating_mul(3 * product_units(modulus_bits))
+}
+
+/// Returns the cost of an elementary function or a constant at this precision.
+pub(crate) fn elementary_units(bits: u64) -> u64 {
+    let limbs = limbs(bits);
+    2_000 + product_units(bits).saturating_mul(8 + 3 * u64::from(limbs.ilog2()))
+}
+
+/// Formats a number for a message. A long number is described by its size instead.
+pub(crate) fn shown(value: &Rational) -> Message {
+    const BITS_WHOLE: u64 = 100;
+    if bits(value) <= BITS_WHOLE {
+        let is_plain = *value.denom() == 1 && *value >= 0;
+        if is_plain { Message::shown(value) } else { Message::Text(format!("({value})")) }
+    } else if *value.denom() == 1 {
+        Words::LongInteger.of([Message::shown(integer_bits(value.numer()))])
+    } else {
+        Words::LongFraction.of([Message::shown(bits(value))])
+    }
+}

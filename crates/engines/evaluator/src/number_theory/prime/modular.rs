@@ -1,0 +1,69 @@
+//! Computes powers and Lucas sequences modulo a large number, in steps between which the task can be cancelled. The
+//! callers charge for them.
+
+use rug::{Assign, Integer};
+
+use crate::budget::work::{EvalStop, WorkBudget, product_units};
+
+/// GMP raises to a power in one step if the modulus has up to this many bits, which takes a tenth of a second.
+const ONE_STEP_BITS_MAX: u32 = 8192;
+
+/// Returns the cost of [`power`] if the exponent and the modulus have `bits` bits. [`lucas`] costs twice as much.
+pub(super) fn power_units(bits: u64) -> u64 {
+    bits * exponent_bit_units(bits)
+}
+
+/// Returns the cost of [`power`] for each bit of the exponent.
+pub(super) fn exponent_bit_units(modulus_bits: u64) -> u64 {
+    2 * product_units(modulus_bits)
+}
+
+/// Returns `base^exponent` modulo n. Neither may be negative.
+pub(super) fn power(
+    work: &mut WorkBudget<'_>,
+    base: &Integer,
+    exponent: &Integer,
+    n: &Integer,
+) -> Result<Integer, EvalStop> {
+    if n.significant_bits() <= ONE_STEP_BITS_MAX
+        && let Some(power) = base.pow_mod_ref(exponent, n)
+    {
+        return Ok(power.into());
+    }
+    let mut power = Integer::from(1);
+    for bit in (0..exponent.significant_bits()).rev() {
+        work.charge(0)?;
+        power = power.square() % n;
+        if exponent.get_bit(bit) {
+            power = power * base % n;
+        }
+    }
+    Ok(power)
+}
+
+/// Returns V(k) = t^k + t^-k modulo n, where t + 1/t = `trace` and k is `index`.
+///
+/// The ladder keeps V(j) and V(j + 1), with V(2j) = V(j)^2 - 2 and V(2j + 1) = V(j) V(j + 1) - V(1).
+pub(super) fn lucas(
+    work: &mut WorkBudget<'_>,
+    trace: &Integer,
+    index: &Integer,
+    n: &Integer,
+) -> Result<Integer, EvalStop> {
+    let mut low = Integer::from(2);
+    let mut high = trace.clone();
+    let mut product = Integer::new();
+    for bit in (0..index.significant_bits()).rev() {
+        work.charge(0)?;
+        product.assign(&low * &high);
+        product -= trace;
+        let is_set = index.get_bit(bit);
+        let middle = if is_set { &mut low } else { &mut high };
+        middle.assign(&product % n);
+        let doubled = if is_set { &mut high } else { &mut low };
+        product.assign(doubled.square_ref());
+        product -= 2_u32;
+        doubled.assign(&product % n);
+    }
+    Ok(low.modulo(n))
+}

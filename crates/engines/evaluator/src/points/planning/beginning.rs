@@ -1,0 +1,82 @@
+//! Finds the first point of a search with several variables, so that the box of a far search can begin there.
+//!
+//! No cluster gets past a far range of an inner variable. The variables before it thus keep the values that they have at
+//! the first point, whatever their guards, lists and bounds are.
+
+use std::ops::ControlFlow;
+
+use arithmetic::control::{Cancelled, Control};
+use expression::Scan;
+use job::expressions::ScanValue;
+use wire::limits::TASK_SCAN_VALUES_MAX;
+
+use crate::{
+    budget::{rules::AnswerRules, work::EvalStop},
+    points::point::{PointEvaluator, PointRules},
+};
+
+/// The planner tries at most so many values of all variables together.
+const TRIED_VALUES_MAX: u32 = 1 << 14;
+/// The work for a guard, or for the bounds of a range.
+const VALUE_UNITS: u64 = 1 << 20;
+
+/// The first point that no guard is known to exclude.
+#[derive(Default)]
+pub(super) struct Beginning {
+    pub(super) point: Vec<i128>,
+    /// The last inner variable that has more values there than a task may walk through.
+    pub(super) long_variable: Option<usize>,
+    tried_values: u32,
+}
+
+impl Beginning {
+    /// Returns `None` unless `scan` is a search with several variables, whose first point is quickly found.
+    pub(super) fn of(
+        scan: &Scan,
+        captured: &[Option<ScanValue>],
+        rules: AnswerRules,
+        control: &Control,
+    ) -> Result<Option<Self>, Cancelled> {
+        let variables = scan.header.variables.len();
+        if !scan.may_be_far() || variables == 1 {
+            return Ok(None);
+        }
+        let point_units = rules.budget_units(VALUE_UNITS);
+        let point_rules = PointRules { answers: rules, point_units, captured, control };
+        let mut beginning = Self::default();
+        match PointEvaluator::new(scan, point_rules)
+            .and_then(|evaluator| beginning.descend(&evaluator, variables))
+        {
+            Ok(_) => Ok((beginning.point.len() == variables).then_some(beginning)),
+            Err(EvalStop::Refused(_)) => Ok(None),
+            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+        }
+    }
+
+    /// Tries the points that begin with `self.point`. Breaks once that is complete, or too many values are tried.
+    fn descend(
+        &mut self,
+        evaluator: &PointEvaluator<'_>,
+        variables: usize,
+    ) -> Result<ControlFlow<()>, EvalStop> {
+        let index = self.point.len();
+        if index == variables || self.tried_values >= TRIED_VALUES_MAX {
+            return Ok(ControlFlow::Break(()));
+        }
+        if evaluator.settled_guard(&self.point)? == Some(false) {
+            return Ok(ControlFlow::Continue(()));
+        }
+        let values = evaluator.next_values(&self.point)?;
+        let is_long = index > 0 && values.remaining() > TASK_SCAN_VALUES_MAX;
+        for value in values {
+            self.tried_values += 1;
+            self.point.push(value);
+            if self.descend(evaluator, variables)?.is_break() {
+                self.long_variable = self.long_variable.or(is_long.then_some(index));
+                return Ok(ControlFlow::Break(()));
+            }
+            self.point.pop();
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+}

@@ -1,0 +1,211 @@
+//! Evaluates points on trial, to learn what they cost and which running sums they read.
+
+use arithmetic::control::Cancelled;
+use expression::{Goal, RunningSum};
+use job::expressions::{Coverage, Message, Refusal, RefusalKind, Words};
+use wire::limits::WORK_UNITS_MAX;
+
+use super::{Carried, PointAttempt, PointEvaluator, PointValue, Untested, fixed_values};
+use crate::{
+    budget::work::EvalStop,
+    interpreter::{evaluator::Evaluator, evidence::Evidence},
+    values::fixed::FixedValue,
+};
+
+/// Stands for a running sum on trial. It is not 0 or 1, at which many functions are undefined.
+const GUESSED_SUM: i128 = 3;
+/// If a point reads some running sums, the others are added up along with them, provided that a term takes at most this.
+pub(crate) const UNREAD_TERM_UNITS_MAX: u64 = 1 << 16;
+/// The cost of exact arithmetic at a point, besides its counted work.
+pub(crate) const EXACT_POINT_UNITS: u64 = 500;
+/// The counted work of a point is divided by this if a routine evaluates it.
+pub(crate) const ROUTINE_SPEEDUP: u64 = 8;
+
+/// Which running sums a point reads, if each of them has a guessed value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SumsRead {
+    All,
+    /// At least one, but not all.
+    Part,
+    None,
+    /// It reads none, and ends the scan.
+    NoneAtEnd,
+}
+
+/// The value of a point, and what it has cost.
+#[derive(Debug)]
+pub(crate) struct PointTrial {
+    pub(crate) value: Result<PointValue, Refusal>,
+    /// With the free work for counting primes, so it may exceed the budget.
+    pub(crate) spent_units: u64,
+    /// Whether every number was an integer of 128 bits.
+    has_only_words: bool,
+    pub(crate) coverage: Coverage,
+    /// Those of its last loop.
+    pub(crate) turns: u64,
+}
+
+impl PointTrial {
+    /// Estimates the time of such a point, in units of work. Signed outcomes depend on this rule.
+    pub(crate) fn estimated_units(&self, has_routine: bool) -> u64 {
+        if has_routine && self.has_only_words {
+            self.spent_units.div_ceil(ROUTINE_SPEEDUP)
+        } else {
+            self.spent_units.saturating_add(EXACT_POINT_UNITS)
+        }
+    }
+}
+
+/// Returns the value of the running sum `index` while its terms are not added up. A point that reads the sum ends with
+/// this refusal, and no outcome holds it. It is one for work, since no form postpones those.
+pub(crate) fn missing_sum(index: usize) -> Carried {
+    Err(Refusal { kind: RefusalKind::Work, message: Words::TooLongLeadIn.of([Message::shown(index)]) })
+}
+
+/// The inverse of [`missing_sum`].
+pub(crate) fn missing_sum_index(refusal: &Refusal) -> Option<usize> {
+    let Message::Words(Words::TooLongLeadIn, arguments) = &refusal.message else { return None };
+    let [Message::Text(index)] = &arguments[..] else { return None };
+    index.parse().ok()
+}
+
+impl PointEvaluator<'_> {
+    /// Evaluates a point within `units` of work. The variables of a `with` in `carried` change as the point demands, also
+    /// if its body is then refused. They are removed if they have no value.
+    pub(crate) fn trial(
+        &self,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        self.trial_with(
+            Evidence::of_point(self.rules.answers.answers, point, self.has_gate),
+            point,
+            carried,
+            units,
+        )
+    }
+
+    /// Like [`Self::trial`] for a scan that carries nothing, without the work for the checksum.
+    pub(in crate::points) fn trial_without_checksum(
+        &self,
+        point: &[i128],
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        self.trial_with(Evidence::Ignored, point, &mut Vec::new(), units)
+    }
+
+    /// Like [`Self::trial`] for a term of a table, which has no checksum.
+    pub(crate) fn term(
+        &self,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        self.trial_with(Evidence::Ignored, point, carried, units)
+    }
+
+    /// Returns the starts of a `with` among the terms of a table, unless they are refused. They may read its key.
+    pub(crate) fn starts_at(&self, point: &[i128]) -> Result<Option<Vec<Carried>>, Cancelled> {
+        let units = self.rules.answers.budget_units(WORK_UNITS_MAX);
+        match fixed_values(&mut self.evaluator(point, units, Evidence::Ignored), &self.starts) {
+            Ok(starts) => Ok(Some(starts)),
+            Err(EvalStop::Refused(_)) => Ok(None),
+            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+        }
+    }
+
+    fn trial_with(
+        &self,
+        evidence: Evidence,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        let mut evaluator = self.evaluator(point, units, evidence);
+        evaluator.read_tables(&self.tables, point);
+        self.trial_of(evaluator, point, carried)
+    }
+
+    pub(super) fn trial_of(
+        &self,
+        mut evaluator: Evaluator<'_>,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+    ) -> Result<PointTrial, Cancelled> {
+        let value = match self.tried_value(&mut evaluator, point, carried) {
+            Ok(value) => Ok(value),
+            Err(EvalStop::Refused(refusal)) => Err(*refusal),
+            Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+        };
+        let uncharged_units = evaluator.work().ranks.as_ref().map_or(0, |account| account.uncharged_units);
+        Ok(PointTrial {
+            value,
+            spent_units: evaluator.spent_units() + uncharged_units,
+            has_only_words: evaluator.has_only_words(),
+            coverage: evaluator.coverage(),
+            turns: evaluator.last_turns(),
+        })
+    }
+
+    fn tried_value(
+        &self,
+        evaluator: &mut Evaluator<'_>,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+    ) -> Result<PointValue, EvalStop> {
+        let first_slot = self.constants.len() + point.len();
+        evaluator.carry(first_slot, carried);
+        let state = if self.nexts.is_empty() { Vec::new() } else { std::mem::take(carried) };
+        let untested = Untested::GuardsAndFilter;
+        let attempt = PointAttempt { point, untested, carried: &[], units: 0, trusts_probable_primes: false };
+        let filter = self.filter(evaluator, &attempt)?;
+        if filter.is_false() {
+            carried.extend(state);
+            return Ok(PointValue::Filtered);
+        }
+        if !self.nexts.is_empty() {
+            filter.settled("with")?;
+            *carried = fixed_values(evaluator, &self.nexts)?;
+            evaluator.carry(first_slot, carried);
+        }
+        self.value(evaluator, filter)
+    }
+
+    /// Returns whether the term that a running sum gains at `point` of its scan takes at most `units`. This is the
+    /// evaluator of the sum's terms.
+    pub(crate) fn has_quick_term(
+        &self,
+        sum: &RunningSum,
+        point: &[i128],
+        units: u64,
+    ) -> Result<bool, Cancelled> {
+        let variable = sum.terms.header.variables.len() - 1;
+        let term = [&point[..variable], &[point[variable].saturating_add(sum.offset.into())]].concat();
+        let trial = self.trial(&term, &mut Vec::new(), units)?;
+        Ok(!trial.value.is_err_and(|refusal| matches!(refusal.kind, RefusalKind::Work | RefusalKind::Size)))
+    }
+
+    /// Returns which running sums a point reads, and the work for finding that out. Each evaluation may take `units`.
+    pub(crate) fn sums_read(&self, point: &[i128], units: u64) -> Result<(SumsRead, u64), Cancelled> {
+        let count = self.scan.running.as_ref().map_or(0, |running| running.sums.len());
+        let mut sums: Vec<Carried> = (0..count).map(missing_sum).collect();
+        let mut spent_units = 0;
+        for read in 0..count {
+            let trial = self.trial(point, &mut sums, units)?;
+            spent_units += trial.spent_units;
+            let Some(index) = trial.value.as_ref().err().and_then(missing_sum_index) else {
+                let is_counterexample =
+                    self.scan.goal == Goal::Holds && trial.value == Ok(PointValue::Boolean(false));
+                let sums_read = match read {
+                    0 if is_counterexample || trial.value.is_err() => SumsRead::NoneAtEnd,
+                    0 => SumsRead::None,
+                    _ => SumsRead::Part,
+                };
+                return Ok((sums_read, spent_units));
+            };
+            sums[index] = Ok(FixedValue::Word(GUESSED_SUM));
+        }
+        Ok((SumsRead::All, spent_units))
+    }
+}

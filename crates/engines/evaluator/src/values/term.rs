@@ -1,0 +1,496 @@
+//! Applies operators and functions to values, which yields either an exact number or code that encloses it.
+//!
+//! Integers are first given to [`words`] and to `wide`, which have flat costs. Other exact operands give an exact
+//! result if it is found to be rational. Otherwise the operation is appended to the code of its operands instead of
+//! executed. `floor`, `ceil`, `round`, `//` and `%` of an enclosed value are resolved immediately, by narrowing its
+//! enclosure until only one integer is possible.
+
+mod complex;
+mod finite_series;
+mod library;
+mod lifting;
+
+use expression::{BinaryOperator, Function};
+use job::expressions::{RefusalKind, Words, budget_growth};
+use rug::{Integer, Rational};
+use wire::limits::SEPARATION_BITS_MAX;
+
+pub(crate) use self::lifting::Lifting;
+use super::{
+    exact_function::{self, root_degree},
+    history::{self, SideMemory},
+    long,
+    relation::evident_order,
+    value::{StackValue, TermValue, word_bits},
+    wide,
+};
+use crate::{
+    budget::{
+        rules::AnswerRules,
+        work::{BudgetGrowth, EvalStop, WorkBudget, check_bits, malformed, refuse},
+    },
+    number_theory::{exact, prime_count::far_call},
+    ranks::RankAccount,
+    reals::{
+        enclosed::{
+            EnclosedStep, EnclosedTerm, EnclosureResult, IntervalOp, PRECISION_BITS_FIRST, PrecisionLimits,
+            enclose, precisions, unsettled,
+        },
+        sharing::Sharing,
+    },
+    words::{self, STEP_UNITS, WIDE_STEP_UNITS},
+};
+
+/// Rounding with extra precision may use one in this many parts of the remaining work budget.
+pub(super) const ROUNDING_SHARES: u64 = 4;
+const ARITY_MAX: usize = 3;
+
+/// The budget and the settings of one evaluation.
+#[derive(Debug)]
+pub(crate) struct Arithmetic<'c> {
+    pub(crate) work: WorkBudget<'c>,
+    pub(crate) rules: AnswerRules,
+    pub(crate) limits: PrecisionLimits,
+    pub(crate) sharing: Sharing,
+    /// Whether the costs of [`words`] apply.
+    pub(crate) has_flat_costs: bool,
+    step_units: u64,
+    logic_units: u64,
+    side_memory: Option<SideMemory>,
+}
+
+impl<'c> Arithmetic<'c> {
+    pub(crate) fn new(rules: AnswerRules, mut work: WorkBudget<'c>) -> Self {
+        let limits = PrecisionLimits::for_digits(rules.digits());
+        let factor = budget_growth(rules.digits(), rules.answers);
+        work.growth = (factor > 1).then(|| BudgetGrowth {
+            factor,
+            bits_min: PRECISION_BITS_FIRST + 1,
+            bits_max: limits.last_bits,
+            optional_bits_max: limits.limit_bits(),
+        });
+        Self::with_limits(rules, work, limits)
+    }
+
+    pub(crate) fn with_limits(rules: AnswerRules, mut work: WorkBudget<'c>, limits: PrecisionLimits) -> Self {
+        work.doubts_boundaries = rules.answers.says_only_what_is_known();
+        work.ranks = rules.answers.dialect().has_general_rewrites().then(RankAccount::default);
+        Self {
+            work,
+            rules,
+            limits,
+            sharing: Sharing::new(limits),
+            has_flat_costs: history::has_flat_costs(rules.answers),
+            step_units: history::step_units(rules.answers).unwrap_or(STEP_UNITS),
+            logic_units: history::logic_units(rules.answers).unwrap_or(STEP_UNITS),
+            side_memory: history::side_memory(rules.answers),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn charge_step(&mut self) -> Result<(), EvalStop> {
+        self.work.charge(self.step_units)
+    }
+
+    /// Charges for a comparison or a connective.
+    #[inline]
+    pub(crate) fn charge_logic(&mut self) -> Result<(), EvalStop> {
+        self.work.charge(self.logic_units)
+    }
+
+    pub(crate) fn end_side(&mut self) {
+        self.side_memory = history::side_memory(self.rules.answers);
+    }
+
+    /// Returns the value of a variable or a literal.
+    pub(crate) fn copy(&mut self, value: &StackValue) -> Result<StackValue, EvalStop> {
+        self.work.charge(self.step_units + value.copy_units())?;
+        Ok(value.clone())
+    }
+
+    pub(crate) fn negate(&mut self, operand: StackValue) -> Result<StackValue, EvalStop> {
+        self.charge_step()?;
+        if let StackValue::Word(word) = operand
+            && let Some(negated) = word.checked_neg()
+        {
+            return Ok(StackValue::Word(negated));
+        }
+        Ok(operand.into_term().negated().into())
+    }
+
+    /// Returns `None`, and charges nothing, where [`Self::binary`] must take over.
+    #[inline]
+    pub(crate) fn binary_of_words(
+        &mut self,
+        operator: BinaryOperator,
+        left: i128,
+        right: i128,
+    ) -> Result<Option<i128>, EvalStop> {
+        if self.has_flat_costs
+            && let Some(word) = words::binary(operator, left, right)
+        {
+            self.work.charge(STEP_UNITS)?;
+            return Ok(Some(word));
+        }
+        Ok(None)
+    }
+
+    /// Applies `operator` in the cheapest way.
+    pub(crate) fn operator(
+        &mut self,
+        operator: BinaryOperator,
+        left: StackValue,
+        right: StackValue,
+    ) -> Result<StackValue, EvalStop> {
+        if let (StackValue::Word(left), StackValue::Word(right)) = (&left, &right)
+            && let Some(word) = self.binary_of_words(operator, *left, *right)?
+        {
+            return Ok(StackValue::Word(word));
+        }
+        self.binary(operator, left, right)
+    }
+
+    pub(crate) fn binary(
+        &mut self,
+        operator: BinaryOperator,
+        left: StackValue,
+        right: StackValue,
+    ) -> Result<StackValue, EvalStop> {
+        if self.has_flat_costs
+            && let Some(value) = wide::binary(operator, &left, &right)
+        {
+            self.work.charge(WIDE_STEP_UNITS)?;
+            return Ok(value.into());
+        }
+        if history::has_linear_word_products(self.rules.answers)
+            && let Some(value) = long::binary(&mut self.work, operator, &left, &right)?
+        {
+            return Ok(value.into());
+        }
+        self.charge_step()?;
+        let left = left.into_term();
+        let right = right.into_term();
+        if let (TermValue::Exact(left), TermValue::Exact(right)) = (&left, &right)
+            && let Some(value) = exact::binary(&mut self.work, operator, left, right)?
+        {
+            return Ok(value.into());
+        }
+        if left.is_complex() || right.is_complex() {
+            return self.complex_binary(operator, left, right);
+        }
+        if matches!(operator, BinaryOperator::FloorDivide | BinaryOperator::Modulo) {
+            return self.floor_division(operator, left, right);
+        }
+        Ok(self.operate(IntervalOp::of(operator), left, right)?.into())
+    }
+
+    /// Passes on an exact value that code is about to retain.
+    fn hold(&mut self, value: Rational) -> Result<Rational, EvalStop> {
+        if let Some(memory) = &mut self.side_memory {
+            memory.hold(&value)?;
+        }
+        Ok(value)
+    }
+
+    fn enclosed(&mut self, value: TermValue) -> Result<EnclosedTerm, EvalStop> {
+        Ok(match value {
+            TermValue::Exact(value) => EnclosedTerm::new(EnclosedStep::Exact(self.hold(value)?)),
+            TermValue::Enclosed(term) => term,
+            TermValue::Complex(_) => return Err(malformed()),
+        })
+    }
+
+    /// Returns the code for an operation that has an inexact operand or result.
+    fn operate(
+        &mut self,
+        operation: IntervalOp,
+        left: TermValue,
+        right: TermValue,
+    ) -> Result<EnclosedTerm, EvalStop> {
+        Ok(match (left, right) {
+            (TermValue::Exact(left), TermValue::Enclosed(right)) => {
+                right.then(EnclosedStep::ExactLeft(operation, self.hold(left)?))
+            }
+            (TermValue::Enclosed(left), TermValue::Enclosed(right)) => {
+                self.work.charge(if self.has_flat_costs { right.steps().len() as u64 } else { 0 })?;
+                left.followed_by(right).then(EnclosedStep::Binary(operation))
+            }
+            (TermValue::Complex(_), _) | (_, TermValue::Complex(_)) => return Err(malformed()),
+            (left, TermValue::Exact(right)) => {
+                if operation == IntervalOp::Divide && right.is_zero() {
+                    return Err(refuse(
+                        RefusalKind::Undefined,
+                        Words::NotDefined.of([Words::DivisionByZero.into()]),
+                    ));
+                }
+                let left = self.enclosed(left)?;
+                let right = self.hold(right)?;
+                if operation == IntervalOp::Power && right.is_integer() && self.has_flat_costs {
+                    left.then(EnclosedStep::IntegerPower(right.into_numer_denom().0))
+                } else {
+                    left.then(EnclosedStep::ExactRight(operation, right))
+                }
+            }
+        })
+    }
+
+    /// Computes `a // b` or `a % b` when an operand is enclosed. The floor of the quotient is an exact
+    /// integer q, and the remainder is `a - b * q`.
+    fn floor_division(
+        &mut self,
+        operator: BinaryOperator,
+        left: TermValue,
+        right: TermValue,
+    ) -> Result<StackValue, EvalStop> {
+        let mut term = self.operate(IntervalOp::Divide, left, right)?;
+        let quotient = self.round_to_integer(operator.symbol(), &term, false)?;
+        if operator == BinaryOperator::FloorDivide {
+            return Ok(quotient.into());
+        }
+        let quotient = Rational::from(quotient);
+        // Without the division, the code leaves its enclosed operands on the stack.
+        let division = term.pop();
+        if let Some(EnclosedStep::ExactRight(_, right)) = &division {
+            let multiple = exact::binary(&mut self.work, BinaryOperator::Multiply, right, &quotient)?
+                .unwrap_or_default();
+            return Ok(term
+                .then(EnclosedStep::ExactRight(IntervalOp::Subtract, self.hold(multiple)?))
+                .into());
+        }
+        let term = term.then(EnclosedStep::ExactRight(IntervalOp::Multiply, self.hold(quotient)?));
+        let subtraction = match division {
+            Some(EnclosedStep::ExactLeft(_, left)) => {
+                EnclosedStep::ExactLeft(IntervalOp::Subtract, self.hold(left)?)
+            }
+            _ => EnclosedStep::Binary(IntervalOp::Subtract),
+        };
+        Ok(term.then(subtraction).into())
+    }
+
+    /// Returns `None`, and charges nothing, where [`Self::call`] must take over.
+    pub(crate) fn call_of_words(
+        &mut self,
+        function: Function,
+        arguments: &[StackValue],
+    ) -> Result<Option<i128>, EvalStop> {
+        if !self.has_flat_costs {
+            return Ok(None);
+        }
+        let mut operands = [0; ARITY_MAX];
+        let mut bits = 0;
+        for (operand, argument) in operands.iter_mut().zip(arguments) {
+            let StackValue::Word(word) = *argument else { return Ok(None) };
+            *operand = word;
+            bits = bits.max(word_bits(word));
+        }
+        let mut result = operands.get(..arguments.len()).and_then(|operands| words::call(function, operands));
+        if result.is_none() {
+            result = far_call(&mut self.work, function, operands[0])?;
+        }
+        if result.is_some() {
+            self.work.charge(words::call_units(function, bits))?;
+        }
+        Ok(result)
+    }
+
+    pub(crate) fn call(
+        &mut self,
+        function: Function,
+        arguments: Vec<StackValue>,
+    ) -> Result<StackValue, EvalStop> {
+        if self.has_flat_costs
+            && let Some(value) = wide::call(function, &arguments)
+        {
+            self.work.charge(WIDE_STEP_UNITS)?;
+            return Ok(value.into());
+        }
+        self.charge_step()?;
+        if self.has_flat_costs {
+            // The code of an enclosed argument is extended in place.
+            let exact =
+                arguments.iter().filter(|value| matches!(value, StackValue::General(TermValue::Exact(_))));
+            self.work.charge(exact.map(StackValue::copy_units).sum())?;
+        }
+        let mut arguments: Vec<TermValue> = arguments.into_iter().map(StackValue::into_term).collect();
+        if self.is_like_library(function) {
+            return self.library_call(function, arguments);
+        }
+        if complex::is_analytic(function) || arguments.iter().any(TermValue::is_complex) {
+            return self.complex_call(function, arguments);
+        }
+        if function == Function::Binomial
+            && self.rules.answers.dialect().has_general_binomials()
+            && !arguments.iter().all(|argument| argument.exact().is_some_and(Rational::is_integer))
+        {
+            return self.general_binomial(arguments);
+        }
+        if let (Function::PrimePi, [TermValue::Exact(x)]) = (function, arguments.as_slice())
+            && !x.is_integer()
+            && self.rules.answers.dialect().has_general_rewrites()
+        {
+            let floor = self.call(Function::Floor, vec![x.clone().into()])?;
+            return self.count_primes(floor);
+        }
+        if let (Function::Zeta, [argument]) = (function, arguments.as_slice())
+            && let Some(integer) = self.integer_zeta_argument(argument)?
+        {
+            return Ok(EnclosedTerm::new(EnclosedStep::Zeta(integer)).into());
+        }
+        let exact: Option<Vec<Rational>> =
+            arguments.iter().map(|argument| argument.exact().cloned()).collect();
+        if let (Function::Binomial, Some([n, k])) = (function, exact.as_deref()) {
+            history::check_binomial_arguments(self.rules.answers, n, k)?;
+        }
+        if let Some(exact) = &exact
+            && let Some(value) = exact_function::call(&mut self.work, function, exact)?
+        {
+            return Ok(value.into());
+        }
+        let needs_integers =
+            || refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([function.name().into()]));
+        if exact_function::needs_integers(function) {
+            return Err(needs_integers());
+        }
+        if exact_function::needs_exact(function) {
+            return Err(refuse(RefusalKind::Type, Words::NeedsExact.of([function.name().into()])));
+        }
+        let last = arguments.pop().ok_or_else(malformed)?;
+        let Some(first) = arguments.pop() else { return self.call_enclosed(function, last) };
+        let term = match function {
+            Function::Root => {
+                let degree = root_degree(last.exact().ok_or_else(needs_integers)?)?;
+                self.enclosed(first)?.then(EnclosedStep::Function(function, degree))
+            }
+            Function::LogBase => self.operate(IntervalOp::Logarithm, first, last)?,
+            Function::Agm => self.operate(IntervalOp::Agm, first, last)?,
+            Function::Min => return self.extreme(IntervalOp::Minimum, first, last),
+            Function::Max => return self.extreme(IntervalOp::Maximum, first, last),
+            _ => return Err(malformed()),
+        };
+        Ok(term.into())
+    }
+
+    /// Applies `prime_pi` to the floor of its argument, at the cost that a routine expects.
+    fn count_primes(&mut self, floor: StackValue) -> Result<StackValue, EvalStop> {
+        let arguments = vec![floor];
+        match self.call_of_words(Function::PrimePi, &arguments)? {
+            Some(count) => Ok(StackValue::Word(count)),
+            None => self.call(Function::PrimePi, arguments),
+        }
+    }
+
+    /// Returns the argument of `zeta` if it is an integer from 2 on, for which there is a faster method.
+    fn integer_zeta_argument(&self, argument: &TermValue) -> Result<Option<u32>, EvalStop> {
+        history::check_zeta_argument(self.rules.answers, argument.exact())?;
+        let integer =
+            argument.exact().filter(|value| value.is_integer()).and_then(|value| value.numer().to_u32());
+        Ok(integer.filter(|integer| *integer >= 2))
+    }
+
+    /// Applies a function of one argument, which is enclosed or gives no exact value.
+    fn call_enclosed(&mut self, function: Function, argument: TermValue) -> Result<StackValue, EvalStop> {
+        let term = self.enclosed(argument)?;
+        let name = function.name();
+        Ok(match function {
+            Function::Floor => self.round_to_integer(name, &term, false)?.into(),
+            Function::Ceil => self.round_to_integer(name, &term, true)?.into(),
+            Function::Round => {
+                let shifted = term.then(EnclosedStep::ExactRight(IntervalOp::Add, Rational::from((1, 2))));
+                self.round_to_integer(name, &shifted, false)?.into()
+            }
+            Function::PrimePi => {
+                let floor = self.round_to_integer(name, &term, false)?;
+                if self.rules.answers.dialect().has_general_rewrites() {
+                    return self.count_primes(floor.into());
+                }
+                exact_function::call(&mut self.work, function, &[floor.into()])?.ok_or_else(malformed)?.into()
+            }
+            Function::Sqrt => term.then(EnclosedStep::Function(function, 2)).into(),
+            _ => term.then(EnclosedStep::Function(function, 0)).into(),
+        })
+    }
+
+    /// Returns the minimum or maximum of two values, of which at least one is enclosed. It is exact if the exact
+    /// one evidently wins.
+    fn extreme(
+        &mut self,
+        operation: IntervalOp,
+        left: TermValue,
+        right: TermValue,
+    ) -> Result<StackValue, EvalStop> {
+        if (left.exact().is_some() || right.exact().is_some())
+            && let Some(ordering) = evident_order(&mut self.work, &left, &right)?
+        {
+            let winner = if ordering.is_lt() == (operation == IntervalOp::Minimum) { left } else { right };
+            return Ok(winner.into());
+        }
+        Ok(self.operate(operation, left, right)?.into())
+    }
+
+    /// Returns the floor (or ceiling) of an enclosed value. If the precision for comparisons does not determine it, a
+    /// share of the remaining work budget is spent on more.
+    fn round_to_integer(
+        &mut self,
+        name: &str,
+        term: &EnclosedTerm,
+        is_ceiling: bool,
+    ) -> Result<Integer, EvalStop> {
+        let bits_max = self.limits.last_bits;
+        let (reason, last_bits) = match round_within(&mut self.work, term, name, is_ceiling, 0, bits_max)? {
+            RoundingResult::Integer(value) => return Ok(value),
+            RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
+        };
+
+        let settled_bits_max =
+            history::settled_bits_max(self.rules.answers, bits_max).unwrap_or(SEPARATION_BITS_MAX);
+        let further = self.work.attempt(ROUNDING_SHARES, |work| {
+            round_within(work, term, name, is_ceiling, last_bits, settled_bits_max)
+        })?;
+        match further {
+            Some(RoundingResult::Integer(value)) => Ok(value),
+            _ => Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits)),
+        }
+    }
+}
+
+/// The result of trying to round an enclosed value to an integer.
+enum RoundingResult {
+    Integer(Integer),
+    Undecided { reason: Words, last_bits: u32 },
+}
+
+/// Tries to determine the floor (or ceiling) of a value. Starts at the first precision above `bits` and stops
+/// at `bits_max` fractional bits.
+fn round_within(
+    work: &mut WorkBudget<'_>,
+    term: &EnclosedTerm,
+    name: &str,
+    is_ceiling: bool,
+    mut bits: u32,
+    bits_max: u32,
+) -> Result<RoundingResult, EvalStop> {
+    let mut last_bits = bits_max;
+    let mut reason = Words::NearInteger;
+    while bits < last_bits {
+        // Follows `precisions`, except that the limit rises once a large value's magnitude is known.
+        bits = precisions(last_bits).map(|(next, _)| next).find(|next| *next > bits).unwrap_or(last_bits);
+        let interval = match enclose(work, term, bits)? {
+            EnclosureResult::Within(interval) => interval,
+            EnclosureResult::Unclear(cause) => {
+                reason = cause;
+                continue;
+            }
+        };
+        let interval = if is_ceiling { interval.negated() } else { interval };
+        // A wide interval may extend far beyond the value, so use the lower bound on its magnitude.
+        let exponent = interval.least_exponent();
+        check_bits(u128::from(exponent), || Words::IntegerOf.of([name.into()]))?;
+        last_bits = last_bits.max(bits_max + exponent);
+        if interval.is_within_bits(bits)
+            && let Some(floor) = interval.floor()
+        {
+            return Ok(RoundingResult::Integer(if is_ceiling { -floor } else { floor }));
+        }
+    }
+    Ok(RoundingResult::Undecided { reason, last_bits })
+}
