@@ -16,12 +16,15 @@
 //! vector [`lanes`] or on a card. The lanes take primes and factors of linear arguments from a `sieve`, and enclose each
 //! real number in a [`ball`]. [`words`] has the functions on small integers that all of them share. [`comparison`]
 //! compares random points of this *fast pass* with the crate [`mod@reference`].
+//!
+//! [`choices`] says what each version of answers does. Modules named `history` have what only earlier versions run.
 
 pub mod answer;
 pub mod ball;
 mod budget;
 mod cache;
 mod checksum;
+pub mod choices;
 pub mod comparison;
 mod interpreter;
 pub mod lanes;

@@ -129,21 +129,21 @@ pub fn answer_knowing(
     control: &Control,
 ) -> Result<Answer, Cancelled> {
     let line = Line { text, rules, source: None, known, control };
-    let outcome = if rules.answers.has_searches() {
-        ScanSource::parse_in(text, rules.answers.dialect())
+    let outcome = if rules.choices.version.has_searches() {
+        ScanSource::parse_in(text, rules.choices.dialect())
             .map(|source| Line { source: Some(&source), ..line }.answer(source.statement()))
     } else {
-        parse_in(text, rules.answers.dialect()).map(|statement| line.answer(&statement))
+        parse_in(text, rules.choices.dialect()).map(|statement| line.answer(&statement))
     };
-    let outcome =
-        outcome.unwrap_or_else(|error| Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))));
+    let outcome = outcome
+        .unwrap_or_else(|error| Ok(Answer::Refused(history::parse_refusal(rules.choices.version, &error))));
     match outcome {
         Ok(Answer::Refused(refusal)) => {
-            Ok(Answer::Refused(history::canonical_refusal(rules.answers, refusal)))
+            Ok(Answer::Refused(history::canonical_refusal(rules.choices.version, refusal)))
         }
         Ok(answer) => Ok(answer),
         Err(EvalStop::Refused(refusal)) => {
-            Ok(Answer::Refused(history::canonical_refusal(rules.answers, *refusal)))
+            Ok(Answer::Refused(history::canonical_refusal(rules.choices.version, *refusal)))
         }
         Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
     }
@@ -186,7 +186,7 @@ impl<'l> Line<'l> {
 
     fn plain(self, expression: &Expression) -> Result<Answer, EvalStop> {
         let headers = expression.headers();
-        let mut builder = CodeBuilder::new(self.rules.answers, &headers);
+        let mut builder = CodeBuilder::new(self.rules.choices.version, &headers);
         let start = builder.add(expression, 0);
         let code = builder.finish();
         let evidence = if expression.is_value() {
@@ -197,7 +197,7 @@ impl<'l> Line<'l> {
         let mut evaluator = self.evaluator(&code, evidence);
         let told = self
             .source
-            .filter(|_| self.rules.answers.tells_compared_reducers())
+            .filter(|_| self.rules.choices.version.tells_compared_reducers())
             .and_then(ScanSource::told_side);
         if let Some((side, _)) = told {
             evaluator.tell_side(side);
@@ -236,7 +236,7 @@ impl<'l> Line<'l> {
 
     /// Requests a `for` or a `find`, or first a reducer in its leading `let`s.
     fn search(self, scan: &Scan) -> Result<Answer, EvalStop> {
-        let mut builder = CodeBuilder::new(self.rules.answers, &[]);
+        let mut builder = CodeBuilder::new(self.rules.choices.version, &[]);
         let starts: Vec<_> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let code = builder.finish();

@@ -104,7 +104,7 @@ pub(super) fn enclose_within(
     control: &Control,
 ) -> Result<CountedValue, Cancelled> {
     let aim = PrecisionAim { bits: bits.clamp(PRECISION_BITS_FIRST, BITS_MAX) };
-    let mut builder = CodeBuilder::new(aim.rules().answers, &[]);
+    let mut builder = CodeBuilder::new(aim.rules().choices.version, &[]);
     let start = builder.add(expression, 0);
     let code = builder.finish();
     let mut work = WorkBudget::new(units, control);
@@ -114,7 +114,7 @@ pub(super) fn enclose_within(
     let value = if expression.is_value() { evaluator.value(start) } else { Err(malformed()) };
     let work = evaluator.work();
     let value = value.and_then(|value| aim.real_value(work, value.into_term().into_parts()));
-    let value = match value.map_err(|stop| worded(aim.rules().answers, stop)) {
+    let value = match value.map_err(|stop| worded(aim.rules().choices.version, stop)) {
         Ok(value) => value,
         Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
         Err(EvalStop::Refused(refusal)) if refusal.kind == RefusalKind::Work => {

@@ -3,15 +3,15 @@
 use job::answers::Version;
 use wire::limits::AGREE_DIGITS_MAX;
 
-use crate::values::history;
+use crate::choices::Choices;
 
 /// The evaluation settings of a task.
 #[derive(Debug, Clone, Copy)]
 pub struct AnswerRules {
     /// The number of significant digits to which inexact sides are compared, from 1 to [`AGREE_DIGITS_MAX`].
     pub agree_digits: u32,
-    /// The version of the rules, as the task names it.
-    pub answers: Version,
+    /// What the task's version of answers does.
+    pub choices: &'static Choices,
     /// Multiplies the budgets of work. At least 1.
     pub work: u32,
 }
@@ -20,7 +20,7 @@ impl AnswerRules {
     /// Returns the rules for newly submitted tasks.
     #[must_use]
     pub fn newest(agree_digits: u32) -> Self {
-        Self { agree_digits, answers: Version::NEWEST, work: 1 }
+        Self { agree_digits, choices: Choices::of(Version::NEWEST), work: 1 }
     }
 
     pub(crate) fn digits(self) -> u32 {
@@ -28,7 +28,7 @@ impl AnswerRules {
     }
 
     pub(crate) fn work_factor(self) -> u32 {
-        if history::takes_work_factor(self.answers) { self.work.max(1) } else { 1 }
+        if self.choices.takes_work_factor { self.work.max(1) } else { 1 }
     }
 
     /// Returns a budget that is `units` by default.

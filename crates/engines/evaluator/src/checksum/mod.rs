@@ -37,15 +37,6 @@ pub const STATE_START: u32 = 0x1656_67b1;
 pub const STATE_FACTOR: u32 = 0x9e37_79b1;
 pub const STATE_SHIFT: u32 = 15;
 
-/// The way in which a routine absorbs values.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum ChecksumKind {
-    /// [`FoldedChecksum`].
-    Folded,
-    /// That of the ranges of answer versions 1 to 3, with a state of 64 bits and a checksum of 128.
-    Mixed,
-}
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FoldedChecksum(pub u32);
 

@@ -199,7 +199,7 @@ impl<'a> Evaluator<'a> {
     }
 
     pub(crate) fn coverage(&self) -> Coverage {
-        history::recorded_coverage(self.arithmetic.rules.answers, self.coverage)
+        history::recorded_coverage(self.arithmetic.rules.choices.version, self.coverage)
     }
 
     fn run(&mut self, start: CodeAddress) -> Result<(), EvalStop> {
@@ -430,7 +430,7 @@ impl<'a> Evaluator<'a> {
     #[cold]
     fn check_memory(&mut self) -> Result<(), EvalStop> {
         self.unmeasured_bits = 0;
-        if !history::has_flat_costs(self.arithmetic.rules.answers) {
+        if !history::has_flat_costs(self.arithmetic.rules.choices.version) {
             return Ok(());
         }
         let mut held_bits =
@@ -702,7 +702,7 @@ impl<'a> Evaluator<'a> {
 
     /// Words a refusal as this version of answers does. Each refusal of an operation passes here before it leaves.
     fn word(&self, stop: EvalStop) -> EvalStop {
-        worded(self.arithmetic.rules.answers, with_wide_cause(&self.arithmetic.work, stop))
+        worded(self.arithmetic.rules.choices.version, with_wide_cause(&self.arithmetic.work, stop))
     }
 
     /// Like [`Self::word`], and suggests a factor in a refusal for work. `address` is that of the refused operation.
@@ -713,7 +713,7 @@ impl<'a> Evaluator<'a> {
         else {
             return self.word(stop);
         };
-        if !history::takes_work_factor(rules.answers) {
+        if !history::takes_work_factor(rules.choices.version) {
             return stop;
         }
         let address = self.returns.first().copied().or(address);

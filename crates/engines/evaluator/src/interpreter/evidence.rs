@@ -234,7 +234,7 @@ fn side_bytes(arithmetic: &mut Arithmetic<'_>, value: &TermValue) -> Result<Vec<
         TermValue::Enclosed(_) if value.is_shared() => {
             try_leading_digits(work, value, SIDE_DIGITS, limits.fixed_bits)?.ok()
         }
-        TermValue::Enclosed(_) if refuses_open_digits(rules.answers) => {
+        TermValue::Enclosed(_) if refuses_open_digits(rules.choices.version) => {
             Some(leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?)
         }
         TermValue::Enclosed(_) => try_leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?.ok(),

@@ -173,7 +173,7 @@ impl<'s> PointEvaluator<'s> {
     fn compiled(scan: &'s Scan, rules: PointRules<'s>, tables: TaskTables<'s>) -> (Self, Vec<CodeAddress>) {
         let headers = scan.headers();
         let tables = ScanTables::new(scan, tables);
-        let mut builder = CodeBuilder::new(rules.answers.answers, &headers).with_reads(&tables.reads);
+        let mut builder = CodeBuilder::new(rules.answers.choices.version, &headers).with_reads(&tables.reads);
         let constants: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let variables = (constants.len()..).zip(&scan.header.variables);
@@ -212,7 +212,7 @@ impl<'s> PointEvaluator<'s> {
     }
 
     fn with_constants(mut self, constants: Vec<StackValue>) -> Self {
-        if has_flat_costs(self.rules.answers.answers) {
+        if has_flat_costs(self.rules.answers.choices.version) {
             self.quick_body = QuickTerm::new(&self.scan.body, &constants);
             for (code, variable) in self.variables.iter_mut().zip(&self.scan.header.variables) {
                 code.prepare(variable, &constants);
@@ -297,7 +297,7 @@ impl<'s> PointEvaluator<'s> {
             Err(EvalStop::Refused(_)) if self.is_free(point) => attempt(u64::MAX, false)?,
             Err(EvalStop::Refused(refusal)) => {
                 return Err(EvalStop::Refused(Box::new(canonical_refusal(
-                    self.rules.answers.answers,
+                    self.rules.answers.choices.version,
                     *refusal,
                 ))));
             }
@@ -311,7 +311,7 @@ impl<'s> PointEvaluator<'s> {
         }
         if result.value == PointValue::Unsettled(Uncertainty::ProbablePrime)
             && self.scan.goal != Goal::Holds
-            && self.rules.answers.answers.has_searches()
+            && self.rules.answers.choices.version.has_searches()
         {
             match attempt(units, true) {
                 Ok((PointResult { value: PointValue::Boolean(true), .. }, _)) => {
@@ -331,7 +331,7 @@ impl<'s> PointEvaluator<'s> {
     }
 
     fn is_free(&self, point: &[i128]) -> bool {
-        !has_flat_costs(self.rules.answers.answers)
+        !has_flat_costs(self.rules.answers.choices.version)
             && history::is_free(&self.scan.body, &self.code, self.body, point)
     }
 
@@ -363,7 +363,7 @@ impl<'s> PointEvaluator<'s> {
     #[inline]
     fn attempting_evaluator(&self, attempt: &PointAttempt<'_>) -> Evaluator<'_> {
         let has_gate = self.has_gate && attempt.untested != Untested::Nothing;
-        let evidence = Evidence::of_point(self.rules.answers.answers, attempt.point, has_gate);
+        let evidence = Evidence::of_point(self.rules.answers.choices.version, attempt.point, has_gate);
         let mut evaluator = self.evaluator(attempt.point, attempt.units, evidence);
         evaluator.carry(self.constants.len() + attempt.point.len(), attempt.carried);
         evaluator.trust_probable_primes(attempt.trusts_probable_primes);

@@ -31,8 +31,9 @@ pub(crate) use self::{
 };
 pub use crate::{
     checksum::{
-        ChecksumKind, FOLD_FACTORS, FoldedChecksum, NEARNESS_SCALE, PrecisePoints, STATE_FACTOR, STATE_SHIFT,
-        STATE_START, SideRule,
+        FOLD_FACTORS, FoldedChecksum, NEARNESS_SCALE, PrecisePoints, STATE_FACTOR, STATE_SHIFT, STATE_START,
+        SideRule,
     },
+    choices::ChecksumKind,
     interpreter::tables::{EntryPart, NO_ENTRY},
 };

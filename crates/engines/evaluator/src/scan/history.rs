@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     budget::{rules::AnswerRules, work::EvalStop},
+    choices::Choices,
     comparison::ComparedEvaluator,
     interpreter::evidence::range_checksum,
     points::point::PointRules,
@@ -39,7 +40,7 @@ pub fn answer_range<A: Accelerator>(
             });
         }
     };
-    let rules = AnswerRules { agree_digits, answers, work: 1 };
+    let rules = AnswerRules { agree_digits, choices: Choices::of(answers), work: 1 };
     let mut part = ScanPart::default();
     if first <= last {
         let scan = Scan::of_range(task.body.variable(), first..=last, body);
@@ -76,7 +77,7 @@ fn range_answer(part: ScanPart, rules: AnswerRules) -> RangeAnswer {
         }
         (Some(BlockEnd::Refused(point, refusal)), _) => RangeAnswer::Refused {
             value: point[0],
-            refusal: history::canonical_refusal(rules.answers, refusal),
+            refusal: history::canonical_refusal(rules.choices.version, refusal),
         },
         (None, Some(unsettled)) => {
             let value = unsettled.first[0];

@@ -45,6 +45,7 @@ use self::{
 };
 use crate::{
     budget::{rules::AnswerRules, work::EvalStop},
+    choices::Choices,
     comparison::{Choice, ComparedEvaluator, Comparison},
     points::point::PointRules,
     routine::{PointRun, Routine},
@@ -435,7 +436,11 @@ impl<'s> TaskScanner<'s> {
 
 fn point_rules<'s>(task: &'s ScanTask, scan: &Scan, control: &'s Control) -> PointRules<'s> {
     PointRules {
-        answers: AnswerRules { agree_digits: task.agree_digits, answers: task.answers, work: task.work },
+        answers: AnswerRules {
+            agree_digits: task.agree_digits,
+            choices: Choices::of(task.answers),
+            work: task.work,
+        },
         point_units: task.point_units(scan),
         captured: task.requested.as_ref().map_or(&[], |part| &part.request.request().captured),
         control,

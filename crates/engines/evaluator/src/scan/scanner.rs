@@ -158,9 +158,10 @@ impl<'s> BlockScanner<'s> {
         evaluator: ComparedEvaluator<'s>,
     ) -> Self {
         let PointRules { answers: rules, point_units, control, .. } = point_rules;
-        let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
-        let headers = if rules.answers.has_coverage() { scan.headers() } else { Vec::new() };
-        let uses_gate = rules.answers.has_searches();
+        let checksum =
+            if rules.choices.version.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
+        let headers = if rules.choices.version.has_coverage() { scan.headers() } else { Vec::new() };
+        let uses_gate = rules.choices.version.has_searches();
         Self { scan, evaluator, checksum, uses_gate, headers, point_units, positions, control }
     }
 

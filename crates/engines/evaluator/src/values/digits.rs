@@ -183,7 +183,7 @@ pub(crate) fn value_text(
         && let EnclosureResult::Within(interval) = enclose_value(work, value, limits.fixed_bits)?
     {
         work.charge(u64::from(count) * product_units(interval.bits().into()))?;
-        return wide_text(&interval, count, rules.answers);
+        return wide_text(&interval, count, rules.choices.version);
     }
     // Many integrals are short decimals, and no precision would move them off that boundary.
     if value.has_limit()
@@ -191,7 +191,7 @@ pub(crate) fn value_text(
             try_leading_digits(work, value, count, limits.limit_bits())?
     {
         return Ok(ValueText {
-            text: boundary_text(&decimal, rules.answers),
+            text: boundary_text(&decimal, rules.choices.version),
             is_exact: false,
             few_digits: None,
         });
@@ -204,7 +204,7 @@ pub(crate) fn value_text(
         (LeadingDigits::Boundary(decimal), TermValue::Exact(exact)) => {
             truncate_near_boundary(work, decimal, exact)?.text("…")
         }
-        (LeadingDigits::Boundary(decimal), _) => boundary_text(&decimal, rules.answers),
+        (LeadingDigits::Boundary(decimal), _) => boundary_text(&decimal, rules.choices.version),
         (LeadingDigits::Truncated(decimal), _) => decimal.text("…"),
         (LeadingDigits::Zero, _) => "0…".to_owned(),
     };

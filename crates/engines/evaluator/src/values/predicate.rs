@@ -51,8 +51,8 @@ pub(crate) fn compare(
     let relation = relation(arithmetic, operator, left, right)?;
     let digits = arithmetic.rules.digits();
     // Zero has no significant digit that another value could share.
-    let has_zero =
-        (left.is_zero() || right.is_zero()) && !history::counts_leading_zeros(arithmetic.rules.answers);
+    let has_zero = (left.is_zero() || right.is_zero())
+        && !history::counts_leading_zeros(arithmetic.rules.choices.version);
     let ordering = match relation {
         Relation::Exact(ordering) | Relation::Apart { ordering, .. } => ordering,
         Relation::Agree if has_zero => {
@@ -107,10 +107,12 @@ fn relation(
     // Most sides that are claimed to be equal are equal, so more precision would be wasted on an equation.
     let is_equation = operator == Comparison::Equal;
     let relation = match relate(work, left, right, digits, limits.last_bits)? {
-        Relation::Blurred(closeness, reason) if history::counts_leading_zeros(rules.answers) => closeness
-            .is_within(digits)
-            .then_some(Relation::Agree)
-            .ok_or_else(|| unsettled(reason, limits.last_bits))?,
+        Relation::Blurred(closeness, reason) if history::counts_leading_zeros(rules.choices.version) => {
+            closeness
+                .is_within(digits)
+                .then_some(Relation::Agree)
+                .ok_or_else(|| unsettled(reason, limits.last_bits))?
+        }
         relation => relation,
     };
     match relation {
@@ -121,7 +123,7 @@ fn relation(
                 .filter(|_| !work.has_wide_value())
                 .unwrap_or(Relation::Blurred(closeness, reason)))
         }
-        Relation::Agree if !history::stops_at_agreement(rules.answers) => {
+        Relation::Agree if !history::stops_at_agreement(rules.choices.version) => {
             let equation_bits =
                 if left.has_limit() || right.has_limit() { limits.limit_bits() } else { limits.last_bits };
             try_separate(work, left, right, if is_equation { equation_bits } else { SEPARATION_BITS_MAX })
@@ -140,7 +142,7 @@ pub(crate) fn primality(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> 
     }
     arithmetic.charge_logic()?;
     let integer = value.integer().ok_or_else(|| refuse(RefusalKind::Type, Words::PrimeOfInteger))?;
-    let test = history::primality_test(arithmetic.rules.answers).unwrap_or(prime::primality);
+    let test = history::primality_test(arithmetic.rules.choices.version).unwrap_or(prime::primality);
     test(&mut arithmetic.work, &integer)
 }
 

@@ -62,7 +62,7 @@ pub(crate) struct Arithmetic<'c> {
 impl<'c> Arithmetic<'c> {
     pub(crate) fn new(rules: AnswerRules, mut work: WorkBudget<'c>) -> Self {
         let limits = PrecisionLimits::for_digits(rules.digits());
-        let factor = budget_growth(rules.digits(), rules.answers);
+        let factor = budget_growth(rules.digits(), rules.choices.version);
         work.growth = (factor > 1).then(|| BudgetGrowth {
             factor,
             bits_min: PRECISION_BITS_FIRST + 1,
@@ -73,17 +73,17 @@ impl<'c> Arithmetic<'c> {
     }
 
     pub(crate) fn with_limits(rules: AnswerRules, mut work: WorkBudget<'c>, limits: PrecisionLimits) -> Self {
-        work.doubts_boundaries = rules.answers.says_only_what_is_known();
-        work.ranks = rules.answers.dialect().has_general_rewrites().then(RankAccount::default);
+        work.doubts_boundaries = rules.choices.version.says_only_what_is_known();
+        work.ranks = rules.choices.version.dialect().has_general_rewrites().then(RankAccount::default);
         Self {
             work,
             rules,
             limits,
             sharing: Sharing::new(limits),
-            has_flat_costs: history::has_flat_costs(rules.answers),
-            step_units: history::step_units(rules.answers).unwrap_or(STEP_UNITS),
-            logic_units: history::logic_units(rules.answers).unwrap_or(STEP_UNITS),
-            side_memory: history::side_memory(rules.answers),
+            has_flat_costs: history::has_flat_costs(rules.choices.version),
+            step_units: history::step_units(rules.choices.version).unwrap_or(STEP_UNITS),
+            logic_units: history::logic_units(rules.choices.version).unwrap_or(STEP_UNITS),
+            side_memory: history::side_memory(rules.choices.version),
         }
     }
 
@@ -99,7 +99,7 @@ impl<'c> Arithmetic<'c> {
     }
 
     pub(crate) fn end_side(&mut self) {
-        self.side_memory = history::side_memory(self.rules.answers);
+        self.side_memory = history::side_memory(self.rules.choices.version);
     }
 
     /// Returns the value of a variable or a literal.
@@ -162,7 +162,7 @@ impl<'c> Arithmetic<'c> {
             self.work.charge(WIDE_STEP_UNITS)?;
             return Ok(value.into());
         }
-        if history::has_linear_word_products(self.rules.answers)
+        if history::has_linear_word_products(self.rules.choices.version)
             && let Some(value) = long::binary(&mut self.work, operator, &left, &right)?
         {
             return Ok(value.into());
@@ -319,14 +319,14 @@ impl<'c> Arithmetic<'c> {
             return self.complex_call(function, arguments);
         }
         if function == Function::Binomial
-            && self.rules.answers.dialect().has_general_binomials()
+            && self.rules.choices.version.dialect().has_general_binomials()
             && !arguments.iter().all(|argument| argument.exact().is_some_and(Rational::is_integer))
         {
             return self.general_binomial(arguments);
         }
         if let (Function::PrimePi, [TermValue::Exact(x)]) = (function, arguments.as_slice())
             && !x.is_integer()
-            && self.rules.answers.dialect().has_general_rewrites()
+            && self.rules.choices.version.dialect().has_general_rewrites()
         {
             let floor = self.call(Function::Floor, vec![x.clone().into()])?;
             return self.count_primes(floor);
@@ -339,7 +339,7 @@ impl<'c> Arithmetic<'c> {
         let exact: Option<Vec<Rational>> =
             arguments.iter().map(|argument| argument.exact().cloned()).collect();
         if let (Function::Binomial, Some([n, k])) = (function, exact.as_deref()) {
-            history::check_binomial_arguments(self.rules.answers, n, k)?;
+            history::check_binomial_arguments(self.rules.choices.version, n, k)?;
         }
         if let Some(exact) = &exact
             && let Some(value) = exact_function::call(&mut self.work, function, exact)?
@@ -381,7 +381,7 @@ impl<'c> Arithmetic<'c> {
 
     /// Returns the argument of `zeta` if it is an integer from 2 on, for which there is a faster method.
     fn integer_zeta_argument(&self, argument: &TermValue) -> Result<Option<u32>, EvalStop> {
-        history::check_zeta_argument(self.rules.answers, argument.exact())?;
+        history::check_zeta_argument(self.rules.choices.version, argument.exact())?;
         let integer =
             argument.exact().filter(|value| value.is_integer()).and_then(|value| value.numer().to_u32());
         Ok(integer.filter(|integer| *integer >= 2))
@@ -400,7 +400,7 @@ impl<'c> Arithmetic<'c> {
             }
             Function::PrimePi => {
                 let floor = self.round_to_integer(name, &term, false)?;
-                if self.rules.answers.dialect().has_general_rewrites() {
+                if self.rules.choices.version.dialect().has_general_rewrites() {
                     return self.count_primes(floor.into());
                 }
                 exact_function::call(&mut self.work, function, &[floor.into()])?.ok_or_else(malformed)?.into()
@@ -442,7 +442,7 @@ impl<'c> Arithmetic<'c> {
         };
 
         let settled_bits_max =
-            history::settled_bits_max(self.rules.answers, bits_max).unwrap_or(SEPARATION_BITS_MAX);
+            history::settled_bits_max(self.rules.choices.version, bits_max).unwrap_or(SEPARATION_BITS_MAX);
         let further = self.work.attempt(ROUNDING_SHARES, |work| {
             round_within(work, term, name, is_ceiling, last_bits, settled_bits_max)
         })?;

@@ -1,11 +1,14 @@
 //! Tests which work gets a larger budget when many digits are compared.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer};
+use evaluator::{
+    answer::{AnswerRules, answer},
+    choices::Choices,
+};
 use job::{answers::Version, expressions::budget_growth};
 
 fn ask(statement: &str, agree_digits: u32, answers: Version) -> String {
-    let rules = AnswerRules { agree_digits, answers, work: 1 };
+    let rules = AnswerRules { agree_digits, choices: Choices::of(answers), work: 1 };
     answer(statement, rules, &Control::default()).unwrap().to_string()
 }
 

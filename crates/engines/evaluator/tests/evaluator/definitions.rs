@@ -1,14 +1,22 @@
 //! Tests that a definition means the same as the formula that it stands for, and is as quick.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer};
+use evaluator::{
+    answer::{AnswerRules, answer},
+    choices::Choices,
+};
 use job::{answers::Version, expressions::Answer};
 use proptest::{prelude::*, sample::select};
 
 use crate::random_statements::whole_task;
 
 fn ask(text: &str, answers: Version) -> Answer {
-    answer(text, AnswerRules { agree_digits: 30, answers, work: 1 }, &Control::default()).unwrap()
+    answer(
+        text,
+        AnswerRules { agree_digits: 30, choices: Choices::of(answers), work: 1 },
+        &Control::default(),
+    )
+    .unwrap()
 }
 
 #[test]

@@ -2,7 +2,10 @@
 //! digits two sides diverge, and what the checksum covers.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer};
+use evaluator::{
+    answer::{AnswerRules, answer},
+    choices::Choices,
+};
 use job::{
     answers::Version,
     expressions::{Answer, Checksum, RefusalKind},
@@ -223,7 +226,7 @@ fn version_1_answers_are_unchanged() {
              ask for more digits",
         ),
     ] {
-        let rules = AnswerRules { agree_digits: 100, answers: Version::First, work: 1 };
+        let rules = AnswerRules { agree_digits: 100, choices: Choices::of(Version::First), work: 1 };
         assert_eq!(answer(text, rules, &control).unwrap().to_string(), expected, "{text}");
     }
 }
@@ -348,7 +351,7 @@ fn an_unproven_prime_is_reported_as_probably_prime() {
     }
     assert_eq!(answer_text("is_prime(2^1024 - 105) or 1 == 1"), "true");
     assert_eq!(answer_text("is_prime(2^1024 - 105) and 1 == 2"), "false");
-    let rules = AnswerRules { agree_digits: 50, answers: Version::First, work: 1 };
+    let rules = AnswerRules { agree_digits: 50, choices: Choices::of(Version::First), work: 1 };
     let Ok(Answer::Refused(refusal)) = answer("is_prime(10^30 + 57)", rules, &Control::default()) else {
         panic!()
     };

@@ -2,7 +2,10 @@
 //! every thread, and that no expression overflows a small stack.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer};
+use evaluator::{
+    answer::{AnswerRules, answer},
+    choices::Choices,
+};
 use job::{
     answers::Version,
     expressions::{Answer, Message, Refusal, RefusalKind},
@@ -69,7 +72,7 @@ fn earlier_versions_limit_a_prime_and_the_exact_numbers_of_a_side() {
              split the expression",
         ),
     ] {
-        let rules = AnswerRules { answers: Version::Second, ..AnswerRules::newest(50) };
+        let rules = AnswerRules { choices: Choices::of(Version::Second), ..AnswerRules::newest(50) };
         let Answer::Refused(refusal) = answer(text, rules, &Control::default()).unwrap() else {
             panic!("{text}")
         };
@@ -131,7 +134,7 @@ fn version_1_refusals_keep_their_message_text() {
             "at n = 2: `1 / 0` divides by zero; keep the divisor away from it",
         ),
     ] {
-        let rules = AnswerRules { agree_digits: 50, answers: Version::First, work: 1 };
+        let rules = AnswerRules { agree_digits: 50, choices: Choices::of(Version::First), work: 1 };
         let Answer::Refused(refusal) = answer(text, rules, &Control::default()).unwrap() else {
             panic!("{text}")
         };

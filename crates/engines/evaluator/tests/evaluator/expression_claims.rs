@@ -4,6 +4,7 @@
 use arithmetic::control::Control;
 use evaluator::{
     answer::{AnswerRules, answer_knowing},
+    choices::Choices,
     scan::{CpuOnly, ScanProgress, scan_task},
 };
 use job::{
@@ -28,7 +29,7 @@ fn job(statement: &str) -> JobSpec {
 
 fn outcome(task: Task, answers: Version) -> Outcome {
     let control = Control::default();
-    let rules = AnswerRules { answers, ..AnswerRules::newest(100) };
+    let rules = AnswerRules { choices: Choices::of(answers), ..AnswerRules::newest(100) };
     match task {
         Task::Expressions(batch) => Outcome::Answers(
             batch

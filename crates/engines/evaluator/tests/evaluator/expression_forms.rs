@@ -5,6 +5,7 @@ mod reference;
 use arithmetic::control::Control;
 use evaluator::{
     answer::{AnswerRules, answer},
+    choices::Choices,
     routine::FoldedChecksum,
     scan,
     words::{STEP_UNITS, TURN_UNITS, WIDE_STEP_UNITS},
@@ -17,7 +18,7 @@ use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
 
 use crate::random_statements::{whole_task, whole_task_in};
 
-const RULES: AnswerRules = AnswerRules { agree_digits: 100, answers: Version::Fourth, work: 1 };
+const RULES: AnswerRules = AnswerRules { agree_digits: 100, choices: Choices::of(Version::Fourth), work: 1 };
 /// Its sides agree, and nothing proves it.
 const UNSETTLED: &str = "sqrt(2)^2 == 2";
 
@@ -403,8 +404,10 @@ fn a_reducer_with_too_many_turns_is_refused_before_its_budget_is_spent() {
 fn work_multiplies_the_budget_only_in_the_fourth_version() {
     // It is charged more than the default, and takes much less.
     let text = "powmod(0, 2^(10^6), 2^(10^4) + 1)";
-    let ask =
-        |answers, work| answer(text, AnswerRules { answers, work, ..RULES }, &Control::default()).unwrap();
+    let ask = |answers, work| {
+        answer(text, AnswerRules { choices: Choices::of(answers), work, ..RULES }, &Control::default())
+            .unwrap()
+    };
     assert_eq!(ask(Version::Fourth, advised_work(&refusal(text))).to_string(), "0");
     let Answer::Refused(old) = ask(Version::Third, 1000) else { panic!() };
     assert_eq!(old.message, Words::TooMuchWork.of([Message::shown(2_000_000_000)]));
@@ -486,7 +489,7 @@ fn a_false_comparison_within_a_form_keeps_its_digits() {
 #[test]
 fn an_earlier_version_charges_nothing_for_a_value_of_a_range_that_stays_in_words() {
     let calls = "powmod(2,n,3)+".repeat(4000);
-    let third = AnswerRules { answers: Version::Third, ..RULES };
+    let third = AnswerRules { choices: Choices::of(Version::Third), ..RULES };
     for (last_term, is_free) in
         [("1", true), ("1.5", false), ("2^127 // 2", false), ("powmod(2, 2, 2^64)", false)]
     {
@@ -500,7 +503,7 @@ fn an_earlier_version_charges_nothing_for_a_value_of_a_range_that_stays_in_words
 
 #[test]
 fn earlier_versions_and_batches_refuse_what_they_lack() {
-    let third = AnswerRules { answers: Version::Third, ..RULES };
+    let third = AnswerRules { choices: Choices::of(Version::Third), ..RULES };
     for (text, kind) in [
         ("sum(k in 1..=3: k)", RefusalKind::Syntax),
         ("zeta(1/2)", RefusalKind::Type),

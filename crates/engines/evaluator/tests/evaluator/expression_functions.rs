@@ -3,14 +3,17 @@
 //! Known values come from PARI/GP.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer};
+use evaluator::{
+    answer::{AnswerRules, answer},
+    choices::Choices,
+};
 use job::{
     answers::Version,
     expressions::{Answer, RefusalKind},
 };
 use rug::{Float, Integer, Rational, ops::Pow};
 
-const RULES: AnswerRules = AnswerRules { agree_digits: 100, answers: Version::Fourth, work: 1 };
+const RULES: AnswerRules = AnswerRules { agree_digits: 100, choices: Choices::of(Version::Fourth), work: 1 };
 
 fn ask_by(text: &str, rules: AnswerRules) -> Answer {
     answer(text, rules, &Control::default()).unwrap()
@@ -172,7 +175,7 @@ fn pseudoprimes_beyond_a_word_are_composite() {
 #[test]
 fn earlier_versions_keep_their_limit_of_bits_and_their_zeta() {
     for answers in [Version::First, Version::Second, Version::Third] {
-        let ask = |text| ask_by(text, AnswerRules { answers, ..RULES }).to_string();
+        let ask = |text| ask_by(text, AnswerRules { choices: Choices::of(answers), ..RULES }).to_string();
         assert!(ask("is_prime(2^4423 - 1)").contains("limit of 4096"));
         assert!(ask("zeta(0)").contains("an integer from 2"));
     }

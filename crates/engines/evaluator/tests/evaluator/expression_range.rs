@@ -4,7 +4,10 @@
 use std::ops::RangeInclusive;
 
 use arithmetic::control::{Cancelled, Control};
-use evaluator::scan::{self, CpuOnly};
+use evaluator::{
+    choices::Choices,
+    scan::{self, CpuOnly},
+};
 use job::{
     answers::Version,
     expressions::{Answer, Checksum, RangeAnswer, RangeBody, RangeTask, RefusalKind},
@@ -265,7 +268,7 @@ proptest! {
         count in 0_i128..12,
     ) {
         let last = first.saturating_add(count);
-        let rules = evaluator::answer::AnswerRules { agree_digits: 50, answers: Version::Second, work: 1 };
+        let rules = evaluator::answer::AnswerRules { agree_digits: 50, choices: Choices::of(Version::Second), work: 1 };
         let statement = format!("for n in {first}..={last}: {body}");
         let exact = evaluator::answer::answer(&statement, rules, &Control::default()).unwrap();
         let answer = match ask(&body, first..=last) {

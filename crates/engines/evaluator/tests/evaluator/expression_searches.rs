@@ -2,7 +2,10 @@
 //! that reaches into its dividend. PARI/GP gave the known answers.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer};
+use evaluator::{
+    answer::{AnswerRules, answer},
+    choices::Choices,
+};
 use job::{
     answers::Version,
     expressions::{Answer, AnswerNote, RefusalKind},
@@ -14,7 +17,7 @@ use rug::Integer;
 const UNSETTLED: &str = "sqrt(2)^2 == 2";
 
 fn ask_in(text: &str, answers: Version) -> Answer {
-    let rules = AnswerRules { agree_digits: 100, answers, work: 1 };
+    let rules = AnswerRules { agree_digits: 100, choices: Choices::of(answers), work: 1 };
     answer(&text.replace('?', UNSETTLED), rules, &Control::default()).unwrap()
 }
 

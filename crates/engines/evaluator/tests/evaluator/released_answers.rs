@@ -6,6 +6,7 @@ use std::fmt::Write;
 use arithmetic::control::Control;
 use evaluator::{
     answer::{AnswerRules, answer_knowing},
+    choices::Choices,
     scan::{CpuOnly, ScanProgress, answer_range, scan_block_exactly, scan_task},
 };
 use job::{
@@ -42,7 +43,11 @@ fn outcome(task: &Task, answers: Version) -> Outcome {
         }
         Task::Range(task) => Outcome::Range(answer_range(task, &CpuOnly, &control).unwrap()),
         Task::Expressions(batch) => {
-            let rules = AnswerRules { agree_digits: batch.agree_digits, answers, work: batch.work };
+            let rules = AnswerRules {
+                agree_digits: batch.agree_digits,
+                choices: Choices::of(answers),
+                work: batch.work,
+            };
             let answer = |text| answer_knowing(text, rules, &batch.known, &control).unwrap();
             Outcome::Answers(batch.expressions.iter().map(answer).collect())
         }

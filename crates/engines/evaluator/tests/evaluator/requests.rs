@@ -1,7 +1,10 @@
 //! Tests which scans a line requests, and that shared, running and resumed evaluation agree with plain evaluation.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer, answer_knowing};
+use evaluator::{
+    answer::{AnswerRules, answer, answer_knowing},
+    choices::Choices,
+};
 use job::{
     answers::Version,
     expressions::{
@@ -315,7 +318,7 @@ fn what_no_scan_can_answer_stays_refused() {
             "{text}"
         );
     }
-    let sixth = AnswerRules { answers: Version::Sixth, ..AnswerRules::newest(30) };
+    let sixth = AnswerRules { choices: Choices::of(Version::Sixth), ..AnswerRules::newest(30) };
     assert!(matches!(answer("sum(n in 1..=10^10: 1/n)", sixth, &Control::default()), Ok(Answer::Refused(_))));
 }
 
@@ -393,7 +396,7 @@ fn sums_that_are_hardly_read_are_not_carried() {
 fn a_sample_shares_a_count_of_fewer_points_than_other_reducers() {
     let is_requested = |reducer: &str, version| {
         let text = reducer.replace('H', "n in 2..=10^6").replace('T', "ln(n) / (30000 - n)");
-        let rules = AnswerRules { answers: version, ..AnswerRules::newest(30) };
+        let rules = AnswerRules { choices: Choices::of(version), ..AnswerRules::newest(30) };
         matches!(answer_knowing(&text, rules, &[], &Control::default()).unwrap(), Answer::Needs(_))
     };
     assert!(is_requested("count(H: T > 1) / 10^6", Version::Ninth));

@@ -7,6 +7,7 @@ use arithmetic::{
 };
 use evaluator::{
     answer::{AnswerRules, IntegerAnswers, answer_knowing},
+    choices::Choices,
     comparison::{compare_line, compare_lines},
 };
 use job::{
@@ -86,7 +87,7 @@ impl ComputeKind for Batch {
 }
 
 fn rules(batch: &Batch) -> AnswerRules {
-    AnswerRules { agree_digits: batch.agree_digits, answers: batch.answers, work: batch.work }
+    AnswerRules { agree_digits: batch.agree_digits, choices: Choices::of(batch.answers), work: batch.work }
 }
 
 struct BatchAnswers {

@@ -317,7 +317,8 @@ impl<'a> LineRequests<'a> {
             let is_wanted = |scan: &Scan| {
                 // A scan rounds fractions, and limits a product more tightly.
                 let is_lossless = !scan.has_fractions && scan.goal != Goal::Product;
-                (scan.passes() == Passes::RunningSums && (is_lossless || !self.rules.answers.has_lazy_sums()))
+                (scan.passes() == Passes::RunningSums
+                    && (is_lossless || !self.rules.choices.version.has_lazy_sums()))
                     || (is_long_count && scan.dialect.has_general_rewrites())
                     || (is_long
                         && (scan.header.recurrence.is_none() || !candidate.site.reducer.stops_early()))

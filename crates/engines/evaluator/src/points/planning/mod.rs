@@ -49,7 +49,7 @@ impl ScanPlanner for BoxPlanner {
     ) -> Result<ScanRequest, EvalStop> {
         let scan = ScanRequest::scan_without_sides(source, None, &captured).ok_or_else(malformed)?;
         if scan.running.is_some()
-            && !rules.answers.has_lazy_sums()
+            && !rules.choices.version.has_lazy_sums()
             && let Some(request) = history::plain_request(&scan, &captured, rules, control)?
         {
             return Ok(request);

@@ -35,7 +35,7 @@ pub(super) fn with_chosen_sums(
     rules: AnswerRules,
     control: &Control,
 ) -> Result<Scan, Cancelled> {
-    let Some(running) = scan.running.as_ref().filter(|_| rules.answers.has_lazy_sums()) else {
+    let Some(running) = scan.running.as_ref().filter(|_| rules.choices.version.has_lazy_sums()) else {
         return Ok(scan);
     };
     let point_rules =

@@ -197,7 +197,7 @@ impl BoxPlan {
     fn add_first_side(&mut self, scan: &Scan, side: RangeInclusive<i128>, rules: AnswerRules) {
         let (mut first, mut last) = side.into_inner();
         let shared_lead_ins =
-            if rules.answers.has_lazy_sums() { SHARED_LEAD_IN_MIN } else { 1 }..=SUM_TERMS_MAX;
+            if rules.choices.version.has_lazy_sums() { SHARED_LEAD_IN_MIN } else { 1 }..=SUM_TERMS_MAX;
         if let Some(running) = &scan.running
             && scan.carried_count() > 0
             && running.start() < first

@@ -24,7 +24,7 @@ impl Arithmetic<'_> {
     pub(super) fn is_like_library(&self, function: Function) -> bool {
         matches!(function, Function::Library(_))
             || (function == Function::BesselJ
-                && history::analysis_methods(self.rules.answers) == Methods::Newest)
+                && history::analysis_methods(self.rules.choices.version) == Methods::Newest)
     }
 
     pub(super) fn library_call(

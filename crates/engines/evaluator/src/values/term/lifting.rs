@@ -15,7 +15,7 @@ use crate::{
     budget::work::{EvalStop, bits, check_held, refuse},
     reals::enclosed::{AnalyticTerm, ComplexPart, EnclosedStep, EnclosedTerm, IntervalOp},
     values::{
-        exact_function, history,
+        exact_function,
         value::{ComplexValue, StackValue, TermValue},
     },
 };
@@ -35,7 +35,7 @@ pub(crate) struct Lifting {
 
 impl Lifting {
     pub(crate) fn new(arithmetic: &Arithmetic<'_>) -> Self {
-        let builder = Builder::new(history::analysis_methods(arithmetic.rules.answers));
+        let builder = Builder::new(arithmetic.rules.choices.methods());
         Self { builder, inputs: Vec::new(), number_bits: 0 }
     }
 
@@ -149,7 +149,7 @@ impl Lifting {
             inputs: self.inputs,
             exact_call: exact_function::call,
             limits,
-            methods: history::analysis_methods(arithmetic.rules.answers),
+            methods: arithmetic.rules.choices.methods(),
             held_bits: self.number_bits
                 + NODE_BITS * self.builder.node_count() as u64
                 + 2 * u64::from(limits.last_bits),
@@ -192,7 +192,7 @@ impl Arithmetic<'_> {
         operands: Vec<StackValue>,
     ) -> Result<StackValue, EvalStop> {
         let operands: Vec<_> = operands.into_iter().map(StackValue::into_term).collect();
-        if self.rules.answers.dialect().has_general_binomials()
+        if self.rules.choices.version.dialect().has_general_binomials()
             && let Some(sum) = self.finite_series(upper, &operands)?
         {
             return Ok(sum.into());

@@ -1,7 +1,10 @@
 //! Tests tails that fall slowly: those that give all digits, and those whose enclosure stays wide.
 
 use arithmetic::control::Control;
-use evaluator::answer::{AnswerRules, answer};
+use evaluator::{
+    answer::{AnswerRules, answer},
+    choices::Choices,
+};
 use job::{
     answers::Version,
     expressions::{Answer, AnswerNote},
@@ -73,7 +76,7 @@ fn a_far_cut_stays_where_it_costs_less() {
 
 #[test]
 fn version_eight_refuses_slow_tails() {
-    let rules = AnswerRules { answers: Version::Eighth, ..AnswerRules::newest(100) };
+    let rules = AnswerRules { choices: Choices::of(Version::Eighth), ..AnswerRules::newest(100) };
     for statement in
         ["sum(k in 1..: moebius(k) / k^2) < 1", "sum(k in 1..: kronecker(-4, k) / k^2)", "elliptic_e(1)"]
     {
