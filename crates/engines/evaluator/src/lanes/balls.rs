@@ -15,7 +15,7 @@ use crate::{
     routine::BallOperation,
 };
 
-/// So many lanes are computed in one loop, which is skipped if none of them is selected.
+/// The number of lanes that one loop computes. The loop is skipped if none of them is selected.
 const STRETCH_LANES: usize = 8 * GROUP_LANES;
 
 /// The limbs of a result.
@@ -149,7 +149,7 @@ fn flag(failures: &[i64], selected: &[Cell<u16>], deferred: &[Cell<u16>]) {
     }
 }
 
-/// Replaces each result by `function` of it and of the two operands, lane by lane.
+/// Replaces each result whose floor is undecided by `function(result, left, right)`, lane by lane.
 fn sharpen(step: &BallStep, selected: ScalarLanes<'_>, function: impl Fn(Ball, Ball, Ball) -> Ball) {
     let operands = step.operands.map(|limb| selected.memory.column(limb));
     let [middles, radii] = step.target.map(|limb| selected.memory.words(limb, selected.lanes));

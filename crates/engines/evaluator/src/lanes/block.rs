@@ -23,7 +23,7 @@ use crate::{
     sieve::with_newer_instructions,
 };
 
-/// Takes a value to its second limb, and to its sign.
+/// The shifts of an `i128` that give limbs 1 to 3. The last two limbs repeat the sign.
 const HIGHER_LIMB_SHIFTS: [u32; 3] = [64, 127, 127];
 
 /// No term in [`LaneRequest::terms`] has this value.
@@ -32,17 +32,17 @@ pub const NO_TERM: i128 = i128::MIN;
 /// Points are identified by their index among all points of the runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LaneResult {
-    /// Covers every point that is not set aside.
+    /// The totals of the settled points, which are those that are not set aside.
     pub totals: PointTotals,
-    /// The first of the hits among them, ascending.
+    /// The first hits among the settled points, ascending.
     pub first_hits: Vec<u32>,
     /// The points that are deferred, and the counterexamples of a `for`, ascending.
     pub set_aside: Vec<u32>,
-    /// If the terms are balls, the totals have no value. It is then the term of one of these settled points.
+    /// The settled points that may have the minimum or maximum, if the terms are balls. `totals` then has no value.
     pub contenders: Vec<u32>,
     /// The number of points that have entered the lanes. A sieve has rejected the others.
     pub evaluated: u32,
-    /// Some of the settled points: see [`LaneRequest::watched`].
+    /// The settled points among those that [`LaneRequest::watched`] asks for.
     pub seen: Vec<SeenPoint>,
 }
 
@@ -53,25 +53,25 @@ pub struct SeenPoint {
     pub checksum: u128,
     pub is_hit: bool,
     pub term: Option<Integer>,
-    /// Whether that is the bits of a ball.
+    /// Whether `term` holds the bits of a ball.
     pub is_ball: bool,
 }
 
-/// What a routine gets besides its points, and what it gives besides their totals. A column has a value for each point.
+/// The inputs of a run, and the results that it reports besides the totals. A column has a value for each point.
 #[derive(Debug, Default)]
 pub struct LaneRequest<'a> {
     /// A column for each input of the routine.
     pub inputs: &'a [&'a [i128]],
-    /// So many hits are listed.
+    /// The maximum length of [`LaneResult::first_hits`].
     pub hits_wanted: usize,
-    /// A column that takes each settled term of a sum, and a 1 for each hit. Its other values stay.
+    /// An output column. The run writes each settled term of a sum and a 1 for each hit, and leaves the other values.
     pub terms: Option<&'a mut [i128]>,
-    /// Ascending indices. For each, the result shows the first point from there on that has a lane, and the first that
-    /// is a hit or has a term. Most points are neither.
+    /// Ascending indices of points to report. A sieve or a filter rejects most points, so for each index the run reports
+    /// the next point that has a lane, and the next one that is a hit or has a term.
     pub watched: &'a [u32],
 }
 
-/// Returns memory for `code` that holds its constants. No run changes those, or relies on anything else in it.
+/// Returns memory for `code` with its constants filled in. A run keeps the constants, and assumes nothing about the rest.
 pub(super) fn new_buffers(code: &BlockCode, instructions: InstructionSet) -> LaneBuffers {
     let mut buffers = LaneBuffers::new(&code.layout);
     let memory = buffers.memory();
@@ -116,11 +116,11 @@ struct PointBlock<'a, 'r> {
     request: LaneRequest<'r>,
     lanes: usize,
     result: LaneResult,
-    /// The sum of each column of the terms, without a sign.
+    /// The unsigned sum of each limb of the terms.
     limb_sums: Option<[u128; 5]>,
     extremum: Option<FourLimbs>,
     contenders: Contenders,
-    /// Whether the next hit or term is to be shown.
+    /// Whether a watched index still waits for a point that is a hit or has a term.
     awaits_accepted: bool,
 }
 
@@ -180,7 +180,7 @@ impl<'a> PointBlock<'a, '_> {
         Ok(())
     }
 
-    /// Returns their number.
+    /// Gives a lane to each point that may pass the gate, and returns the number of these points.
     #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
     fn add_candidates(
         &mut self,
@@ -216,7 +216,7 @@ impl<'a> PointBlock<'a, '_> {
         Ok(added)
     }
 
-    /// Takes the next `count` lanes, which hold the last variable of points within `offsets`. Runs a full block.
+    /// Adds `count` lanes for points within `offsets`, whose last variable is already written. Runs the block once it is full.
     #[inline]
     fn occupy(&mut self, placed: PlacedRun<'a>, count: usize, offsets: Range<u32>) -> Result<(), Cancelled> {
         let PlacedRun { run, first_point, is_sieved } = placed;
@@ -332,7 +332,7 @@ impl<'a> PointBlock<'a, '_> {
         Some(lanes.start)
     }
 
-    /// `has_accepted` says whether some lane is a hit or has a term.
+    /// Reports the watched points of this block. `has_accepted` says whether some lane is a hit or has a term.
     #[cold]
     fn show_watched(&mut self, has_accepted: bool) {
         let BlockCode { settled, accepted, goal, checksum, .. } = *self.code;
@@ -389,7 +389,7 @@ impl<'a> PointBlock<'a, '_> {
         }
     }
 
-    /// Defers the terms that exceed 128 bits.
+    /// Writes the terms to the request's column, and defers the points whose terms exceed 128 bits.
     fn store_terms(&mut self) {
         let Some(terms) = self.request.terms.take() else { return };
         let BlockCode { term, accepted, frame, .. } = self.code;

@@ -28,11 +28,11 @@ pub(super) struct Column {
     pub(super) stride: u32,
 }
 
-/// The index of its first group in the memory of masks.
+/// A mask, identified by the index of its first group in the memory of masks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Mask(pub(super) u32);
 
-/// The fields that its kernel does not name are unused.
+/// A kernel with its operands. A kernel ignores the fields that its description does not name.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LaneStep {
     pub(super) kernel: LaneKernel,
@@ -41,7 +41,7 @@ pub(super) struct LaneStep {
     pub(super) right: Column,
     /// The lanes for which the step has an effect.
     pub(super) mask: Mask,
-    /// The mask that it writes. To *flag* a lane is to set its bit here if it is set in `mask`.
+    /// The mask that the step writes. To *flag* a lane is to set its bit here, provided that `mask` selects the lane.
     pub(super) flags: Mask,
 }
 
@@ -57,7 +57,7 @@ pub(super) enum LaneKernel {
     Multiply,
     /// Multiplies the low 32 bits of both operands.
     MultiplyHalves,
-    /// The high word of the product, without signs.
+    /// The high word of the unsigned product.
     MultiplyHigh,
     /// The carry of the sum.
     Carry,
@@ -117,9 +117,9 @@ pub(super) enum LaneKernel {
     Intersect(MaskTest, MaskTest),
     /// Skips this many steps if `mask` is empty.
     SkipIfEmpty(u32),
-    /// Removes the lanes that fail the condition or are deferred from the loop's `mask`, and leaves the loop's steps if
-    /// none remains. `flags` are the deferred lanes. It adds the cost of a turn to `target`, and flags the lanes that
-    /// exceed their budget.
+    /// Begins a turn of a loop, whose active lanes are `mask` and whose deferred lanes are `flags`. Deactivates the lanes
+    /// that fail the condition or are deferred, and ends the loop's steps if no lane remains. Adds the cost of a turn to
+    /// `target`, and flags the lanes that exceed their budget.
     Turn {
         condition: MaskTest,
         units: i64,
@@ -129,7 +129,7 @@ pub(super) enum LaneKernel {
     Call(u32),
 }
 
-/// A double holds integers of this many bits, their sums, and the constant that rounds them, exactly.
+/// Doubles are exact for integers of this many bits, for their sums, and for the constant that rounds them.
 pub(super) const FLOAT_BITS_MAX: u32 = 50;
 /// Four roundings change a quotient of this many bits by at most 1/4.
 pub(super) const QUOTIENT_BITS_MAX: u32 = 49;
@@ -182,7 +182,7 @@ pub(super) enum LaneCall {
 #[derive(Debug)]
 pub(super) struct ScalarStep {
     pub(super) operation: ScalarOperation,
-    /// The limbs of each operand: all have two, or all have four.
+    /// The limbs of each operand. Either all operands have two limbs, or all have four.
     pub(super) operands: Vec<Vec<Column>>,
     pub(super) target: Vec<Column>,
     pub(super) width: RegisterWidth,
@@ -192,9 +192,9 @@ pub(super) struct ScalarStep {
 #[derive(Debug)]
 pub(super) struct BallStep {
     pub(super) operation: BallOperation,
-    /// The limbs of all operands. Those that the operation does not have repeat the first.
+    /// The limbs of the operands, in order. Unused places repeat the first limb.
     pub(super) operands: [Column; 4],
-    /// A decision takes only the first.
+    /// An operation whose result is an integer writes only the first column.
     pub(super) target: [Column; 2],
 }
 
@@ -203,7 +203,7 @@ pub(super) struct BallStep {
 pub(super) struct SievedStep {
     /// Its index in [`BlockCode::sieved_calls`].
     pub(super) call: usize,
-    /// Takes the lanes for which `scalar` must run.
+    /// Receives the lanes that no sieve answers. `scalar` runs for those.
     pub(super) unsieved: Mask,
     pub(super) scalar: ScalarStep,
 }
@@ -226,22 +226,22 @@ pub(super) enum ScalarOperation {
     },
 }
 
-/// A loop has its own lanes. It fills them from those of its parent, and returns each point that has left it.
+/// A loop with its own lanes. It copies points in from its parent's lanes, and copies their results back as they leave.
 #[derive(Debug)]
 pub(super) struct LaneLoop {
     pub(super) frame: LaneFrame,
     pub(super) inputs: Vec<LoopColumn>,
     pub(super) outputs: Vec<LoopColumn>,
-    /// The parent's lane of each lane. It is one of the inputs.
+    /// For each lane, the parent's lane that its point came from. This column is one of the inputs.
     pub(super) origin: Column,
-    /// The cost of each lane's turns so far, and the most that it may be.
+    /// The cost of each lane's turns so far. A lane is deferred once that exceeds `units_max`.
     pub(super) units: Column,
     pub(super) units_max: i64,
-    /// Takes the origins of the points that leave.
+    /// Scratch space for the origins of the points that leave.
     pub(super) leaving_origins: Column,
-    /// Takes one output of the points that leave.
+    /// Scratch space for one output of the points that leave.
     pub(super) leaving_values: Column,
-    /// Takes the parent's lanes that enter.
+    /// Scratch space for the parent's lanes that enter the loop.
     pub(super) entering: Mask,
     pub(super) leaving: Mask,
 }
@@ -265,7 +265,7 @@ pub(super) struct BlockCode {
     pub(super) inputs: Vec<Vec<Column>>,
     /// The state of the checksum of the kind `Folded`.
     pub(super) checksum: Column,
-    /// The lanes that have reached the body, and are true if it is boolean.
+    /// The lanes at which a numeric body is evaluated, or a boolean body is true.
     pub(super) accepted: Mask,
     /// The lanes at which a boolean body is false.
     pub(super) rejected: Mask,
@@ -274,7 +274,7 @@ pub(super) struct BlockCode {
     pub(super) yields_balls: bool,
     /// Each event, with the lanes at which it has happened.
     pub(super) covered: Vec<(Coverage, Mask)>,
-    /// Takes the lanes that count.
+    /// Receives the lanes that count towards the totals.
     pub(super) settled: Mask,
     pub(super) sieved_calls: Vec<SievedCall>,
     pub(super) gate: Option<LaneGate>,

@@ -4,13 +4,13 @@ use expression::Goal;
 
 use crate::ball::Ball;
 
-/// The points whose terms no other term evidently beats.
+/// The points whose terms no other term provably beats.
 #[derive(Debug)]
 pub(super) struct Contenders {
     is_minimum: bool,
     /// The terms of a minimum are negated.
     points: Vec<(u32, Ball)>,
-    /// The one with the greatest middle.
+    /// The term with the greatest middle.
     best: Option<Ball>,
 }
 

@@ -14,7 +14,7 @@ use super::{
 #[derive(Debug, Clone, Copy)]
 pub struct InstructionSet(&'static VectorFunctions);
 
-/// They are unsafe to call on a CPU without their instruction set.
+/// The functions that are compiled for one instruction set. Calling them on a CPU that lacks it is unsafe.
 #[derive(Debug)]
 #[expect(clippy::type_complexity, reason = "each is the signature of a method of `InstructionSet`")]
 struct VectorFunctions {

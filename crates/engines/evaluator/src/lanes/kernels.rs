@@ -34,7 +34,7 @@ pub(super) struct StepCursor {
     pub(super) looping: usize,
     /// The steps are repeated only while more lanes than this are looping.
     pub(super) looping_min: usize,
-    /// How often they may still be repeated.
+    /// The number of times that the steps may still be repeated.
     pub(super) repeats: u32,
 }
 
@@ -256,7 +256,7 @@ pub(super) fn run<V: WordVector>(
     }
 }
 
-/// Returns the sum of the words of `column` in the lanes of `mask`, read without a sign.
+/// Returns the unsigned sum of the words of `column` in the lanes of `mask`.
 #[inline(always)]
 pub(super) fn sum<V: WordVector>(memory: LaneMemory<'_>, column: Column, mask: Mask, lanes: usize) -> u128 {
     let mut wrapped = V::all(0);
@@ -287,7 +287,7 @@ fn group_count(lanes: usize) -> u16 {
 
 #[inline(always)]
 fn outside_bits<V: WordVector>(value: V, interval: WordInterval) -> u32 {
-    // The subtraction moves the interval to the smallest words.
+    // The subtraction moves the interval's start to `i64::MIN`, so one comparison tests both ends.
     let shift = interval.min.wrapping_sub(i64::MIN);
     value.minus(V::all(shift)).greater_bits(V::all(interval.max.wrapping_sub(shift)))
 }

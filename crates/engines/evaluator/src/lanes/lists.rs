@@ -6,14 +6,14 @@ use rustc_hash::FxHashMap;
 
 use crate::{routine::LISTED_VALUES_MAX, words::FactorList};
 
-/// All lists are dropped once there are more, or once they have more values. Those of one loop's lanes take far less.
+/// The cache is cleared when it exceeds either limit. The lanes of one loop need far less.
 const LISTS_MAX: usize = 1 << 12;
 const VALUES_MAX: usize = 1 << 19;
 
 /// The lists that the lanes have read lately.
 #[derive(Default)]
 pub(super) struct HeldLists {
-    /// The place of each list among the values.
+    /// The range of each list in `values`.
     places: FxHashMap<(FactorList, u64), Range<usize>>,
     values: Vec<u64>,
 }

@@ -14,7 +14,7 @@ use super::{
 const CACHE_LINE_BYTES: usize = 64;
 const WORD_GROUPS: usize = MASK_WORD_LANES / GROUP_LANES;
 
-/// Owns what a [`LaneMemory`] refers to.
+/// Owns the words and masks that a [`LaneMemory`] borrows.
 #[derive(Debug)]
 pub(super) struct LaneBuffers {
     words: Vec<i64>,
@@ -39,7 +39,7 @@ impl LaneBuffers {
     }
 }
 
-/// A step may write a column that it reads, so all of it is cells.
+/// The columns and masks of a run. They are cells, because a step may write a column that it also reads.
 #[derive(Clone, Copy)]
 pub(super) struct LaneMemory<'a> {
     words: &'a [Cell<i64>],
@@ -61,7 +61,7 @@ impl ColumnWords<'_> {
     }
 }
 
-/// A column of which `groups` groups lie within memory.
+/// A column whose first `groups` groups are known to lie within memory.
 #[derive(Clone, Copy)]
 pub(super) struct CheckedColumn<'a> {
     address: *mut i64,
@@ -95,7 +95,7 @@ impl MaskWord<'_> {
 }
 
 impl<'a> LaneMemory<'a> {
-    /// Returns the words of a column that is no constant.
+    /// Returns the words of a column, which must not be a constant.
     #[inline(always)]
     pub(super) fn words(self, column: Column, lanes: usize) -> &'a [Cell<i64>] {
         &self.words[column.offset as usize..][..lanes]
@@ -186,7 +186,7 @@ impl<'a> LaneMemory<'a> {
         self.masks[mask.0 as usize + lane / GROUP_LANES].get() >> (lane % GROUP_LANES) & 1 == 1
     }
 
-    /// Returns the words of a mask that cover `lanes`, each with the bits of those lanes.
+    /// Returns the words of a mask that cover `lanes`. Each comes with the bits that belong to `lanes`.
     fn words_within(self, mask: Mask, lanes: Range<usize>) -> impl Iterator<Item = (MaskWord<'a>, u64)> {
         let words = self.mask_words(mask, lanes.end).enumerate().skip(lanes.start / MASK_WORD_LANES);
         words.map(move |(index, word)| {

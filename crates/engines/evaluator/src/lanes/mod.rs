@@ -1,15 +1,14 @@
 //! Runs a [`Routine`] on the CPU, one instruction at a time for a block of points.
 //!
 //! `compile` turns the routine into steps on columns of 64-bit words (`code`), and picks each step by the bounds of its
-//! operands. A step costs a dispatch for some hundreds of points, and then runs on vectors (`kernels`) with the fastest
+//! operands. Each step is dispatched once for some hundreds of points, and runs on vectors (`kernels`) with the fastest
 //! [`InstructionSet`] of the CPU. No machine code is generated.
 //!
-//! Both sides of a branch run under masks. Most functions, and operations on several limbs that divide or may overflow, run lane by lane, for the lanes
-//! that need them (`scalar`). A loop has lanes of its own, which it refills as points leave (`runner`).
-//!
-//! A real number takes two columns of doubles (`balls`).
-//!
-//! Primes and factors of linear arguments come from sieves, and only the points that may pass a gate get a lane (`sieving`).
+//! - Both sides of a branch run under masks.
+//! - Most functions run lane by lane (`scalar`). So do operations on several limbs that divide or may overflow.
+//! - A loop has lanes of its own, which it refills as points leave (`runner`).
+//! - A real number takes two columns of doubles (`balls`).
+//! - Sieves give the primes and factors of linear arguments, and keep rejected points out of the lanes (`sieving`).
 
 mod balls;
 mod block;
@@ -54,13 +53,13 @@ pub struct LaneCode {
     code: Option<code::BlockCode>,
     goal: Goal,
     instructions: InstructionSet,
-    /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
+    /// Buffers of earlier runs, for reuse. Zeroing a new buffer takes as long as evaluating a thousand points.
     idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
     /// The values of the last variable, if they are known and the same in all rows.
     row: Option<RangeInclusive<i128>>,
-    /// Whether it answers `prime_pi` and `prime` beyond the table of small primes.
+    /// Whether the lanes answer `prime_pi` and `prime` beyond the table of small primes.
     has_far_ranks: bool,
-    /// Whether other threads may help with its sieves. Its caller must then hold no lock.
+    /// Whether other threads may help to sieve. The caller of a run must then hold no lock.
     pub(crate) may_fork: bool,
 }
 
@@ -84,7 +83,7 @@ impl LaneCode {
         }
     }
 
-    /// Tells it the scan whose points it gets.
+    /// Adapts the code to the scan whose points it will run.
     pub(crate) fn for_scan(self, scan: &Scan) -> Self {
         let row = scan.box_sides.last().filter(|_| scan.box_sides.len() == scan.header.variables.len());
         Self { row: row.cloned(), has_far_ranks: scan.dialect.has_general_rewrites(), ..self }
@@ -94,8 +93,8 @@ impl LaneCode {
         self.goal
     }
 
-    /// Returns the lengths of runs from which on its sieves are quick, and beyond which they gain nothing. Returns `None`
-    /// if it has no sieve.
+    /// Returns the run lengths that suit the sieves: shorter runs are slow, and longer ones gain nothing. Returns `None`
+    /// if the routine has no sieve.
     pub(crate) fn sieved_points(&self) -> Option<RangeInclusive<u32>> {
         let code = self.code.as_ref().filter(|code| !code.sieved_calls.is_empty())?;
         Some(if code.gate.is_some() { 1 << 22..=1 << 23 } else { 1 << 16..=1 << 20 })
@@ -115,7 +114,7 @@ impl LaneCode {
         self.run_with(runs, LaneRequest { hits_wanted, ..LaneRequest::default() }, control)
     }
 
-    /// Like [`LaneCode::run`], with inputs or for the terms.
+    /// Like [`LaneCode::run`], but the request may supply inputs or ask for each point's term.
     ///
     /// # Errors
     /// Returns [`Cancelled`] if the task is cancelled.

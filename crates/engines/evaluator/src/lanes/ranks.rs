@@ -1,7 +1,7 @@
 //! Answers `prime_pi` and `prime` in the lanes.
 //!
-//! One [`RankAccount`] takes the calls of all points of a block. While they are free together, those of each point are free
-//! in exact arithmetic too. Otherwise the rest of the chunk defers such calls.
+//! Exact arithmetic gives each point some free work for these calls. One [`RankAccount`] adds up the calls of a whole
+//! block: while that total is free, so is each point's share. After that, the rest of the chunk defers such calls.
 
 use arithmetic::control::Control;
 use expression::Function;

@@ -3,9 +3,9 @@
 //! The points of a loop leave it at different turns. Once half of its lanes are idle, the loop returns their results to
 //! its parent, moves the remaining points to the front, and fills the free lanes with points that have not entered yet.
 //!
-//! A point that exhausts its budget most likely ends the scan with a refusal. Once several have, all later points are
-//! deferred, so that the refusal does not wait until each of them has exhausted its budget too. Lanes keep the order of
-//! their points.
+//! A point that exhausts its budget most likely ends the scan with a refusal. After several such points the runner defers
+//! all later ones, which would otherwise delay the refusal by a budget each. This relies on the lanes keeping the order
+//! of their points.
 
 use arithmetic::control::{Cancelled, Control};
 
@@ -155,7 +155,7 @@ impl<'a> FrameRunner<'a> {
         }
     }
 
-    /// Tells the parent of the deferred points. If it gives up on all later points, it returns the last lane to keep.
+    /// Marks the loop's deferred points in the parent. Returns the last lane to keep if all later points are deferred too.
     fn defer(&mut self, inner: &LaneLoop, lanes: usize, parent: ScalarLanes<'_>) -> Option<usize> {
         let memory = self.memory;
         let origins = memory.words(inner.origin, lanes);
@@ -174,7 +174,7 @@ impl<'a> FrameRunner<'a> {
         last
     }
 
-    /// Returns the points that have left the loop, or are deferred, to its parent. Only the others stay active.
+    /// Copies the outputs of finished and deferred points to the parent. The other points stay active.
     fn retire(&self, inner: &LaneLoop, lanes: usize, parent: ScalarLanes<'_>) {
         let memory = self.memory;
         let frame = &inner.frame;

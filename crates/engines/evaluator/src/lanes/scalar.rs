@@ -22,7 +22,7 @@ const OPERANDS_MAX: usize = 3;
 pub(super) struct ScalarLanes<'a> {
     pub(super) memory: LaneMemory<'a>,
     pub(super) mask: Mask,
-    /// These are left out, and the lanes without a result are added.
+    /// The step skips these lanes, and adds each lane for which it has no result.
     pub(super) deferred: Mask,
     pub(super) lanes: usize,
 }
@@ -97,7 +97,7 @@ impl ScalarLanes<'_> {
         }
     }
 
-    /// Hardly any number is a power, so the lanes first ask only for the residues of a word.
+    /// Runs `is_power`. Hardly any number is a power, so a cheap test of residues first rules out most words.
     #[inline(never)]
     fn test_powers(self, step: &ScalarStep) {
         let load = self.load(step);
@@ -153,7 +153,7 @@ impl ScalarLanes<'_> {
         self.memory.for_each_lane(self.mask, Some(self.deferred), self.lanes, visit);
     }
 
-    /// Returns the first of the lanes that is not before `first`.
+    /// Returns the first lane from `first` on that is selected and not deferred.
     #[inline]
     pub(super) fn first_from(self, first: usize) -> Option<usize> {
         (first..self.lanes).find(|lane| {
@@ -165,7 +165,7 @@ impl ScalarLanes<'_> {
         std::array::from_fn(|index| self.memory.column(columns[index]))
     }
 
-    /// Returns a function that reads the first operands in a lane. It repeats the last one if there are fewer.
+    /// Returns a function that reads a lane's first `OPERANDS` operands. If the step has fewer, the last is repeated.
     #[inline]
     fn load<const OPERANDS: usize>(&self, step: &ScalarStep) -> impl Fn(usize) -> [i128; OPERANDS] {
         let operands: [_; OPERANDS] =

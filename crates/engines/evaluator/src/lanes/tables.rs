@@ -13,15 +13,15 @@ use crate::{
     routine::{EntryPart, NO_ENTRY, PointRun},
 };
 
-/// The pages that the lanes hold, and the memo therefore cannot free.
+/// The limit on the pages that the lanes hold. The memo cannot free a held page.
 const HELD_BYTES_MAX: usize = 8 << 20;
 
 /// The pages that some runs have read.
 pub(super) struct HeldPages<'a> {
     tables: &'a ScanTables<'a>,
-    /// The least scale of their points.
+    /// The smallest [scale](ScanTables::scale) among the points of the runs.
     scale: u64,
-    /// One for each read.
+    /// For each table read, the pages of its latest key.
     reads: Vec<KeyPages>,
     bytes: usize,
 }
@@ -62,7 +62,7 @@ impl<'a> HeldPages<'a> {
         let store = selected.store(step);
         let tables = self.tables;
         let mut key = Vec::new();
-        // The lanes before this one have `key`.
+        // `key` is valid for the lanes before `key_end`.
         let mut key_end = 0;
         let mut next = 0;
         while let Some(lane) = selected.first_from(next) {
@@ -129,13 +129,13 @@ impl<'a> HeldPages<'a> {
     }
 }
 
-/// Returns the number of first words that are accepted.
+/// Returns the length of the longest prefix of accepted words.
 #[inline]
 fn leading(words: &[Cell<i64>], accepts: impl Fn(i64) -> bool) -> usize {
     words.iter().position(|word| !accepts(word.get())).unwrap_or(words.len())
 }
 
-/// Copies the words at `indices`, up to the first that the page lacks, and returns their number. `words` begin at `first`.
+/// Copies a page's `words` at `indices` until an index misses, and returns the count. The page begins at index `first`.
 #[inline(never)]
 fn gather(results: &[Cell<i64>], indices: &[Cell<i64>], words: &[i64], first: u64) -> usize {
     for (lane, (result, index)) in results.iter().zip(indices).enumerate() {

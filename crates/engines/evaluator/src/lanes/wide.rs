@@ -110,7 +110,7 @@ impl FourLimbs {
         self.0[LIMBS - 1] >> 63 == 1
     }
 
-    /// Is right for the smallest number too.
+    /// Returns the absolute value, which is correct even for -2^255.
     fn magnitude(self) -> [u64; LIMBS] {
         if self.is_negative() { Self::ZERO.wrapping_subtract(self).0 } else { self.0 }
     }

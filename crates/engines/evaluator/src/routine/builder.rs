@@ -1,8 +1,7 @@
 //! Appends instructions to a routine. It folds constants, reuses results, and gives each register its bounds.
 //!
 //! Nothing bounds the state of an iteration, and the bounds of some other values are far above their usual size. Such
-//! values are *guessed* to fit a given width, and so is what is computed from them. A point where they do not is
-//! deferred.
+//! values, and all results computed from them, are *guessed* to fit a given width. A point is deferred if a guess fails.
 //!
 //! A method returns `None` if the routine cannot express the operation.
 
@@ -50,7 +49,7 @@ impl Bounded {
         }
     }
 
-    /// Returns the same operand, which is known to lie within `bounds` too.
+    /// Tightens the bounds, for a value that the caller knows to lie within `bounds`.
     pub(super) fn within(self, bounds: &IntegerBounds) -> Option<Self> {
         Some(Self { bounds: self.bounds.intersection(bounds)?, ..self })
     }
@@ -143,7 +142,7 @@ impl RoutineBuilder {
         Some(register)
     }
 
-    /// Appends an operation whose result is within `bounds`. Its register is at most `widest`.
+    /// Appends an operation whose result is within `bounds`. Its register is no wider than `widest`.
     pub(super) fn compute(
         &mut self,
         operation: Operation,
@@ -248,7 +247,7 @@ impl RoutineBuilder {
         }
     }
 
-    /// Defers the points at which `boolean` is false. One less than it then fits no unsigned register.
+    /// Defers the points at which `boolean` is false, by computing `boolean - 1` in an unsigned register.
     pub(super) fn require(&mut self, boolean: &Bounded) -> Option<()> {
         if let Some(constant) = boolean.as_constant() {
             return (!constant.is_zero()).then_some(());
@@ -315,7 +314,7 @@ impl RoutineBuilder {
     }
 }
 
-/// Returns `None` if the result is undefined, or no integer.
+/// Returns `None` if the result is undefined or not an integer.
 fn fold(operator: BinaryOperator, left: &Integer, right: &Integer) -> Option<Integer> {
     Some(match operator {
         BinaryOperator::Add => (left + right).into(),

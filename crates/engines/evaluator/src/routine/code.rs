@@ -10,21 +10,21 @@ use super::{
 };
 use crate::{ball::INTEGER_BITS, words::FactorList};
 
-/// A longer factorial takes so long that a routine gains nothing, and a block of them would delay a cancellation.
+/// A routine defers a larger factorial. It would be no faster there, and a block of them would delay a cancellation.
 pub const FACTORIAL_ARGUMENT_MAX: u32 = 1 << 16;
 /// A routine defers a number with more divisors.
 pub(crate) const LISTED_VALUES_MAX: u32 = 256;
 
-/// The most bits of a running sum that a routine gets as a ball.
+/// The maximum size of an exact running sum that is passed to a routine as a ball.
 pub const INPUT_BITS_MAX: u64 = 1 << 17;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Routine {
-    /// The first registers hold the point, and are never written.
+    /// The number of variables. The first registers hold them, and are never written.
     pub variables: usize,
-    /// So many further registers hold the running sums at the point. They fit 128 bits, and are never written.
+    /// The number of running sums. The next registers hold them, fit 128 bits, and are never written.
     pub inputs: usize,
-    /// Each register keeps its bounds at every point that is not deferred.
+    /// The bounds of each register. They hold at every point that is not deferred.
     pub registers: Vec<IntegerBounds>,
     pub code: Vec<Instruction>,
     /// Never [`Goal::Product`].
@@ -60,7 +60,7 @@ pub enum Operand {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Instruction {
-    /// The only write to `target`, which only later instructions of the same list read, and those nested in them.
+    /// The only write to `target`. Only later instructions of the same list, and those nested in them, read `target`.
     Compute {
         target: Register,
         operation: Operation,
@@ -96,7 +96,7 @@ pub enum Instruction {
     Yield(Operand),
 }
 
-/// Operands may be wider or narrower than the target. A point is deferred where the result is undefined or no integer.
+/// Operands may be wider or narrower than the target. A point is deferred if the result is undefined or not an integer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Operation {
     /// The operand itself, in the width of the target.
@@ -120,18 +120,18 @@ pub enum Operation {
     /// Its operands and its target fit 128 bits.
     Call(Function),
     Ball(BallOperation),
-    /// The value of a number's list at an index. Both fit 128 bits. Defers unless the number is a positive word and its list
-    /// has that index. Only the CPU gets routines that have it.
+    /// One of a number's divisors or prime factors. The operands are the number and an index, and fit 128 bits. Defers
+    /// unless the number is a positive word and its list has that index. Only the CPU runs this operation.
     Listed(FactorList),
-    /// A part of an entry, for the scan's [read](expression::TableRead) with this number. The operands are the key, in 128
-    /// bits, and the index, in 64. Only the CPU gets routines that have it.
+    /// A part of a table's entry, for the scan's [read](expression::TableRead) with this number. The operands are the key,
+    /// in 128 bits, and the index, in 64. Only the CPU runs this operation.
     Recall {
         read: u16,
         part: EntryPart,
     },
 }
 
-/// What the routine for the loops of a table yields as one number.
+/// The entry of a table of loops. The routine that fills the table yields it packed into one number.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PackedEntry {
     pub(crate) value: i128,
@@ -184,7 +184,7 @@ pub enum BallOperation {
 }
 
 impl BallOperation {
-    /// Returns the values of its target.
+    /// Returns the bounds of the operation's result.
     pub(super) fn bounds(self) -> IntegerBounds {
         match self {
             Self::Order => IntegerBounds::new(-1, 1),

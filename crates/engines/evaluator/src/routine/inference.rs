@@ -114,7 +114,7 @@ pub(super) fn call(function: Function, arguments: &[&IntegerBounds]) -> Option<I
         (Function::PreviousPrime, [n])
         | (Function::DigitSumBase, [n, _])
         | (Function::MultiplicativeOrder, [_, n]) => natural(n.magnitude()),
-        // From 6 on, the n-th prime is below n (ln n + ln ln n). None that the language allows has 46 bits.
+        // From 6 on, the n-th prime is below n (ln n + ln ln n). Every result that the language allows is below 2^45.
         (Function::Prime, [n]) => {
             IntegerBounds::new(2, (n.magnitude() * n.bits() + 2_u32).min(Integer::from(1_u64 << 45)))
         }

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::words;
 
-/// A longer argument is not sieved.
+/// An argument with more steps is not sieved.
 const STEPS_MAX: usize = 64;
 
 /// A `Compute` outside all loops whose first operand is linear. Its other operands are constants.
@@ -89,8 +89,8 @@ impl Progression {
 }
 
 impl LinearArgument {
-    /// Returns its values at the points of `run`. They all fit 128 bits, and the routine defers no point while it
-    /// computes them. Returns `None` if that is not sure.
+    /// Returns the argument's values at the points of `run`. Returns `None` unless they surely fit 128 bits, and the
+    /// routine surely defers no point while it computes them.
     #[must_use]
     pub fn on_run(&self, run: &PointRun) -> Option<Progression> {
         self.evaluate(&run.outer, run.first, |value, bounds| {
@@ -99,7 +99,7 @@ impl LinearArgument {
         })
     }
 
-    /// Returns b and a, as the values from v = 0 on, if they depend on no variable.
+    /// Returns the argument `a*v + b` as the progression with `first = b` and `step = a`, if a and b are constants.
     #[must_use]
     pub fn coefficients(&self) -> Option<Progression> {
         self.evaluate(&[], 0, |_, _| true)
@@ -148,7 +148,7 @@ impl Routine {
         search.calls
     }
 
-    /// Returns the argument of the [gate](Routine::gate), if a sieve can answer that.
+    /// Returns the argument of the [gate](Routine::gate), if a sieve can answer the gate.
     #[must_use]
     pub fn gate_argument(&self) -> Option<LinearArgument> {
         let result = self.gate?.result;

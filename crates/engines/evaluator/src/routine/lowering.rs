@@ -1,7 +1,7 @@
 //! Translates the filter and the body of a scan to a routine.
 //!
-//! A routine must not answer where exact arithmetic runs out of work. So the translation also adds up the most that
-//! exact arithmetic charges, by the costs in [`crate::words`]: for the code outside loops, and for one turn of each loop.
+//! A routine must not settle a point that exhausts the budget of exact arithmetic. So the translation also bounds the work
+//! of exact arithmetic, by the costs in [`crate::words`]: once for the code outside loops, and once for each loop's turn.
 //!
 //! A method returns `None` if a routine cannot express the statement.
 
@@ -47,11 +47,11 @@ use crate::{
 
 /// The most steps that a translation visits, and the most registers of a routine. Each call visits its function anew.
 const STEPS_MAX: usize = 1 << 16;
-/// Every operation on integers of at most this many bits is one of [`crate::words`], or its result is wider.
+/// Exact arithmetic uses [`crate::words`] for a step whose operands and result have at most this many bits.
 const WORD_BITS_MAX: u32 = 126;
 /// The answer versions 1 to 3, which have no loops, charge at most this many times the costs of [`crate::words`].
 const EARLIER_COST_RATIO: u64 = 64;
-/// A literal with more digits than this is not wide.
+/// A literal with more digits may exceed [`WIDE_BITS_MAX`].
 const LITERAL_DIGITS_MAX: usize = WIDE_BITS_MAX as usize * 3 / 10;
 
 /// What is known about the points that a routine will get.
@@ -73,19 +73,19 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) point_units: u64,
     /// The terms whose values come from tables.
     pub(crate) reads: &'s [TableRead<'s>],
-    /// Whether the scan has the terms of a table that needs their turns, and yields [packed entries](super::PackedEntry).
+    /// Whether the routine fills a table that also stores turns, and so yields [packed entries](super::PackedEntry).
     pub(crate) packs_entries: bool,
 }
 
 impl RoutineSource<'_> {
-    /// Returns the routine that guesses 64 bits, and then one that guesses 128 bits if anything is guessed. The same follow for
-    /// each further expectation that changes anything.
+    /// Returns the routines for each [`Expectation`] that changes the code: one that guesses 64 bits, and then, if it
+    /// has guessed at all, one that guesses 128 bits.
     pub(crate) fn routines(self) -> Vec<(Expectation, Routine)> {
         self.routines_of(RoutinePart::Whole)
     }
 
-    /// Returns routines that settle only the points that the filter rejects, or else only those that the gate does.
-    /// Every other point is a counterexample to them, so it is set aside.
+    /// Returns routines that settle only the points that the filter rejects or, failing that, that the gate rejects.
+    /// They report every other point as a counterexample, which sets it aside.
     pub(crate) fn filter_routines(self) -> Vec<(Expectation, Routine)> {
         let filters = if self.scan.header.filter.is_some() {
             self.routines_of(RoutinePart::Filter)
@@ -133,20 +133,20 @@ struct Lowering<'s> {
     headers: &'s [NamedHeader<'s>],
     /// Each event of a reducer, with the register that says whether it has happened.
     flags: Vec<(Coverage, Register)>,
-    /// The variables in scope. `None` stands for a constant that is no wide integer.
+    /// The variables in scope. `None` stands for a constant that is not an integer, or exceeds [`WIDE_BITS_MAX`].
     slots: Vec<Option<Number>>,
     constants: &'s [ClosedValue],
     /// The variables of the scan, once the gate is passed.
     point: Vec<Bounded>,
     sides: SideRule,
     expectation: Expectation,
-    /// The least further expectation that would change the routine.
+    /// The lowest expectation above the current one that would change the routine.
     next_expectation: Option<Expectation>,
-    /// Whether this is the next value of an iteration, which must be an integer.
+    /// Whether the next value of an iteration is being lowered. That value must be an integer.
     is_in_iteration: bool,
     closed_arithmetic: ClosedArithmetic,
     costs: EnclosureCosts,
-    /// The argument of the gate, from the test that it has passed until the `is_prime` that it belongs to.
+    /// The gate's argument. It waits here until the lowering reaches the gate's `is_prime`, which is not tested again.
     passed_gate: Option<Bounded>,
     /// The work so far, in this turn of the innermost loop or else outside all loops.
     units: u64,
@@ -156,9 +156,9 @@ struct Lowering<'s> {
     reads: &'s [TableRead<'s>],
     packs_entries: bool,
     last_observed: Option<Bounded>,
-    /// Those of the open loops.
+    /// The invariant terms of the loops that are being lowered.
     kept: Vec<reuse::KeptTerm>,
-    /// The kept or read terms that are being lowered.
+    /// The invariant or tabulated terms that are being lowered. Such a term must not be replaced by itself.
     open_terms: Vec<*const [PostfixStep]>,
 }
 
@@ -386,7 +386,7 @@ impl<'s> Lowering<'s> {
         Some(())
     }
 
-    /// Applies a step that has only integers for operands. Only a variable and a form may give something else.
+    /// Applies a step whose operands are all integers. The result is an integer, unless the step is a variable or a form.
     fn integer_step(
         &mut self,
         step: &PostfixStep,
@@ -407,7 +407,7 @@ impl<'s> Lowering<'s> {
         }))
     }
 
-    /// Returns a term in at most 128 bits.
+    /// Lowers an integer term, and defers the points at which it exceeds 128 bits.
     fn word_term(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
         let value = self.term(steps)?;
         self.builder.narrow(&value, RegisterWidth::I128)
@@ -424,7 +424,7 @@ impl<'s> Lowering<'s> {
         self.builder.call(function, &arguments)
     }
 
-    /// A chain of connectives is walked in a loop, since only nesting is limited.
+    /// Lowers a formula. It walks a chain of connectives in a loop, since the parser limits nesting but not such a chain.
     fn formula(&mut self, expression: &Expression, root: u32) -> Option<Bounded> {
         let mut connectives = Vec::new();
         let mut first = *expression.formulas().get(root as usize)?;
@@ -567,7 +567,7 @@ impl<'s> Lowering<'s> {
     }
 }
 
-/// Returns `None` unless the literal is a wide integer.
+/// Returns `None` unless the literal is an integer of at most [`LITERAL_DIGITS_MAX`] digits.
 fn integer_literal(number: &expression::Number) -> Option<Integer> {
     let zeros = u32::try_from(number.exponent).ok()?;
     (number.digits.len() + zeros as usize <= LITERAL_DIGITS_MAX).then_some(())?;

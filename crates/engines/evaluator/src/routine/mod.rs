@@ -3,7 +3,7 @@
 //!
 //! A routine evaluates the filter and the body at one point. Every instruction has its mathematical meaning: nothing
 //! wraps or rounds. An engine that cannot produce that result *defers* the point, which then contributes nothing, and
-//! exact arithmetic evaluates it. So an engine may defer whatever it likes, and never changes an answer.
+//! exact arithmetic evaluates it. So an engine may defer any point without changing the answer.
 //!
 //! A fraction is a pair of registers. A real number is one register that holds a [ball](crate::ball), which only the CPU has.
 

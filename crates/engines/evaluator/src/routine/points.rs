@@ -19,7 +19,7 @@ pub struct PointRun {
 pub struct PointTotals {
     /// The sum of their checksums, modulo 2^128.
     pub checksum: u128,
-    /// The number of them at which the body of a `find` or `count` is true.
+    /// The number of points at which the body of a `find` or `count` is true.
     pub hits: u64,
     /// The sum, minimum or maximum of their terms. `None` if there is no term.
     pub value: Option<Integer>,

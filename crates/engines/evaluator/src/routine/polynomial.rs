@@ -10,14 +10,14 @@ use super::{
 };
 use crate::words::WIDE_BITS_MAX;
 
-/// A value for which no instructions have been appended, except for its leaves. It is defined at every point.
+/// A polynomial whose leaves are computed, but whose own instructions are not appended yet. It is defined at every point.
 #[derive(Debug)]
 pub(super) struct PendingPolynomial {
     /// In postfix order.
     steps: Vec<PolynomialStep>,
-    /// They have at most [`WIDE_BITS_MAX`] bits, so the work of exact arithmetic is bounded too.
+    /// The value has at most [`WIDE_BITS_MAX`] bits, which also bounds the work of exact arithmetic.
     pub(super) bounds: IntegerBounds,
-    /// Whether two factors vary.
+    /// Whether it multiplies two factors that both vary.
     is_nonlinear: bool,
 }
 
@@ -53,7 +53,7 @@ impl PendingPolynomial {
         self.then(PolynomialStep::Negate, bounds)
     }
 
-    /// Returns the exponent if it is constant, and the power stays wide.
+    /// Returns the exponent if it is constant, and the power has at most [`WIDE_BITS_MAX`] bits.
     fn plain_exponent(&self, exponent: &IntegerBounds) -> Option<u32> {
         let constant = exponent.min.to_u32().filter(|_| exponent.min == exponent.max)?;
         (constant.saturating_mul(self.bounds.bits()) <= WIDE_BITS_MAX).then_some(constant)
@@ -131,7 +131,7 @@ impl PendingPolynomial {
     }
 }
 
-/// Leaves are reduced, and other values only where their next result would exceed `bits_max`.
+/// Reduces each leaf modulo `modulus`, and any other operand only if the operation on it would exceed `bits_max`.
 #[derive(Clone, Copy)]
 struct LazyReduction<'m> {
     modulus: &'m Bounded,

@@ -93,7 +93,7 @@ pub(super) struct StepEmitter<'a> {
     pub(super) frame: LaneFrame,
     /// The lanes that reach the next step.
     pub(super) selected: Mask,
-    /// No branch begins or ends behind the step with this index.
+    /// The steps from this index on are straight-line code, so they may be fused.
     straight_from: usize,
     free_columns: FreeOffsets,
     free_masks: FreeOffsets,
@@ -115,7 +115,7 @@ impl<'a> StepEmitter<'a> {
         emitter
     }
 
-    /// Returns a column that serves no other purpose. A spare group takes the garbage behind its last lane.
+    /// Returns a column that is never reused. It ends with a spare group, for the garbage that vector stores leave.
     pub(super) fn lasting_column(&self) -> Column {
         let words = &mut self.planner.borrow_mut().layout.words;
         Column { offset: MemoryPlanner::reserve(words, self.frame.capacity + GROUP_LANES), stride: 1 }
@@ -193,13 +193,13 @@ impl<'a> StepEmitter<'a> {
         self.binary(kernel, operand, operand)
     }
 
-    /// Returns a column with the same words to which there is no other handle.
+    /// Returns `held` if no other handle refers to its column, and otherwise a copy.
     pub(super) fn unshared(&mut self, held: HeldColumn) -> HeldColumn {
         if held.is_unshared() { held } else { self.unary(LaneKernel::Copy, &held) }
     }
 
-    /// Removes and returns the last step, so that the next can do its work too. That step must have computed `operand`,
-    /// for which this is the last use, and `accepts` must hold for it.
+    /// Removes and returns the last step, so that the caller can fuse it with the next one. Returns `None` unless that
+    /// step computes `operand`, this is the last use of `operand`, and `accepts` holds for the step.
     pub(super) fn fuse(
         &mut self,
         operand: &HeldColumn,
@@ -256,7 +256,7 @@ impl<'a> StepEmitter<'a> {
         OpenBranch { outer, first_step: self.frame.steps.len() }
     }
 
-    /// Ends a branch. It is skipped if it selects no lane, unless it is so short that the test does not pay.
+    /// Ends a branch. A branch that selects no lane is skipped, unless it is too short to be worth the test.
     pub(super) fn leave_branch(&mut self, branch: OpenBranch) {
         self.selected = branch.outer;
         let steps = &self.frame.steps[branch.first_step..];
@@ -270,7 +270,7 @@ impl<'a> StepEmitter<'a> {
         self.straight_from = self.frame.steps.len();
     }
 
-    /// Lets the scalar step that was emitted last read a sieve, for the sieved call with this index.
+    /// Turns the last scalar step into one that first asks a sieve. `call` is the index of the sieved call.
     pub(super) fn sieve_last_call(&mut self, call: usize) {
         let Some(LaneCall::Scalar(scalar)) = self.frame.calls.pop() else {
             unreachable!("a sieved function has no vector form")

@@ -27,7 +27,7 @@ pub(super) struct RegisterMentions {
     /// Ordered by position.
     mentions: Vec<RegisterMention>,
     registers: Vec<RegisterUse>,
-    /// For the instruction at each position, the last position within it.
+    /// For the instruction at each position, the position of its last nested instruction, or its own if it has none.
     ends: Vec<usize>,
     /// The position of the last loop.
     pub(super) last_loop: Option<usize>,

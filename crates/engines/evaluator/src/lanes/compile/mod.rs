@@ -23,13 +23,13 @@ use crate::routine::{
     ChecksumKind, Instruction, Operand, Operation, Register, RegisterWidth, Routine, STATE_START, SievedCall,
 };
 
-/// The lanes of a frame that does the bulk of the work. Its busiest columns fit the first-level cache.
+/// The number of lanes in a frame that does the bulk of the work. Its busiest columns then fit the first-level cache.
 const BUSY_LANES: usize = 768;
-/// The lanes of a routine with a loop. They let the loop refill its own lanes several times before it runs dry.
+/// The number of lanes in a routine that has a loop. The loop can refill its own lanes from them several times.
 const FEEDING_LANES: usize = 8 * BUSY_LANES;
 /// A routine that needs more memory gets fewer lanes.
 const WORDS_WANTED: usize = 1 << 19;
-/// The most memory that a routine gets, with the fewest lanes: 32 MiB.
+/// A routine that needs more memory (32 MiB) even with fewer lanes is not compiled.
 const WORDS_MAX: usize = 1 << 22;
 
 /// Returns `None` if the routine needs too much memory.
@@ -61,7 +61,7 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
     let inputs = variables.split_off(routine.variables);
     let units = emitter.constant(0);
     let units = if mentions.last_loop.is_some() { emitter.unshared(units) } else { units };
-    // A routine that begins by observing reads the start from a constant. Any other may skip its first observation.
+    // A leading `Observe` reads the initial state from a constant. A later one may be skipped, so the state needs a copy.
     let start = emitter.constant(STATE_START.into());
     let begins_by_observing = matches!(routine.code.first(), Some(Instruction::Observe(_)));
     let results = BlockResults {
@@ -127,13 +127,13 @@ struct FrameCompiler<'a> {
     sieved_calls: &'a [SievedCall],
     mentions: &'a RegisterMentions,
     emitter: StepEmitter<'a>,
-    /// The registers that are mentioned later. One that is assigned has all limbs of its width, and shares none.
+    /// The live registers. The target of an `Assign` has all limbs of its width, and shares no column.
     values: HashMap<Register, LaneValue>,
     /// The cost of the turns so far.
     units: HeldColumn,
     /// `None` in a loop.
     results: Option<BlockResults>,
-    /// The positions of the loop.
+    /// The positions of the loop's instructions, or `None` for the routine itself.
     span: Option<RangeInclusive<usize>>,
     /// The position of the current instruction.
     position: usize,
@@ -172,7 +172,7 @@ impl FrameCompiler<'_> {
         }
     }
 
-    /// Returns the only operand of the current instruction.
+    /// Returns the value of the current instruction's only operand, and frees its register if this is the last use.
     fn take(&mut self, operand: &Operand) -> LaneValue {
         let value = self.value(operand);
         if let Operand::Register(register) = operand
@@ -183,7 +183,7 @@ impl FrameCompiler<'_> {
         value
     }
 
-    /// Forgets the registers that `span` mentions for the last time.
+    /// Frees the registers whose last mention lies within `span`.
     fn release(&mut self, span: &RangeInclusive<usize>) {
         for mention in self.mentions.within(span) {
             if self.mentions.of_register(mention.register).last <= *span.end() {
@@ -203,7 +203,7 @@ impl FrameCompiler<'_> {
         let operands = operands.iter().map(|operand| self.value(operand)).collect();
         self.release(&here);
         let mut value = self.emitter.operate(operation, operands, result);
-        // A sieve gives signed words, and does not check them.
+        // A sieve writes signed words, and does not check that they fit 32 bits.
         if (!result.may_overflow || result.bounds.width() > RegisterWidth::U32)
             && let Some(call) = self.sieved_calls.iter().position(|call| call.target == target)
         {
@@ -247,7 +247,7 @@ impl FrameCompiler<'_> {
                 }
             }
         } else {
-            // No lane has a value to keep.
+            // This is the first assignment, so the unselected lanes have no value to keep.
             let limbs = self.unshared(limbs);
             self.values.insert(target, LaneValue::Number(LaneNumber { limbs, bounds: bounds.clone() }));
         }
@@ -357,7 +357,7 @@ impl FrameCompiler<'_> {
         shared
     }
 
-    /// Returns a register that a loop shares, as a number. It gets its columns here if the loop is the first to assign it.
+    /// Returns this frame's value of a register that a loop shares. Allocates its columns if the loop assigns it first.
     fn outer_number(&mut self, register: Register) -> LaneNumber {
         let bounds = &self.routine.registers[register.0 as usize];
         let value = self.values.entry(register).or_insert_with(|| {

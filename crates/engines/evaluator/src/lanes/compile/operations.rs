@@ -26,16 +26,16 @@ const HALF_WORDS: WordInterval = WordInterval { min: 0, max: 0xffff_ffff };
 /// The product of two of these fits a word.
 const SAFE_FACTORS: WordInterval = WordInterval { min: -i64::MAX.isqrt(), max: i64::MAX.isqrt() };
 const FLOAT_RADICANDS: WordInterval = WordInterval { min: 0, max: (1 << FLOAT_BITS_MAX) - 1 };
-/// A divisor that is shifted by this much gives every word a quotient that doubles can estimate.
+/// After a left shift by this many bits, a divisor is so large that doubles can estimate the quotient of any word.
 const DIVISOR_SHIFT: u32 = 64 - QUOTIENT_BITS_MAX;
 
-/// Further operations on several limbs run lane by lane, so that the steps of a long routine take little memory.
+/// At most this many operations on several limbs get vector steps. The rest run lane by lane, to keep the code small.
 const COMPOSED_MAX: usize = 1000;
 
 /// A number in each lane.
 #[derive(Clone)]
 pub(super) struct LaneNumber {
-    /// At most as many as its bounds need. The last has the sign.
+    /// At most as many limbs as the bounds need. The last limb has the sign.
     pub(super) limbs: Vec<HeldColumn>,
     pub(super) bounds: IntegerBounds,
 }
@@ -68,7 +68,7 @@ pub(super) enum LaneValue {
     Boolean(HeldMask),
 }
 
-/// What an operation computes into.
+/// The bounds of an operation's target, and whether the result may exceed its width.
 #[derive(Clone, Copy)]
 pub(super) struct ResultShape<'a> {
     pub(super) bounds: &'a IntegerBounds,
@@ -79,7 +79,7 @@ pub(super) fn limb_count(bounds: &IntegerBounds) -> usize {
     bounds.width().bits().div_ceil(64) as usize
 }
 
-/// Returns the number of limbs above which all are 0.
+/// Returns the number of low limbs that may be nonzero.
 fn nonzero_limbs(bounds: &IntegerBounds) -> usize {
     if bounds.min < 0 { usize::MAX } else { bounds.bits().div_ceil(64) as usize }
 }
@@ -350,7 +350,7 @@ impl StepEmitter<'_> {
         Some(self.binary(kernel, left.word(), right.word()))
     }
 
-    /// Adds a constant in the step that has multiplied by one.
+    /// Fuses the addition of a constant into the previous step, if that step multiplies by a constant.
     fn affine_sum(&mut self, left: &LaneNumber, right: &LaneNumber) -> Option<HeldColumn> {
         let addend = right.constant_word().filter(|_| left.is_word())?;
         let product =
@@ -375,7 +375,7 @@ impl StepEmitter<'_> {
         })
     }
 
-    /// Returns a quotient or a remainder if vectors can compute it. Only -2^63 over -1 is no word, and is deferred.
+    /// Returns a quotient or a remainder if vectors can compute it. The only overflow, -2^63 / -1, is deferred.
     fn division_word(&mut self, operator: BinaryOperator, operands: &[LaneNumber]) -> Option<HeldColumn> {
         let [left, right] = operands else { return None };
         let power_of_two = right
@@ -523,8 +523,8 @@ impl StepEmitter<'_> {
         self.compare(LaneKernel::Equal, &square, number.word())
     }
 
-    /// Computes a word with the steps of `emit`, and then with `operation` in the lanes that they flag. With
-    /// `is_covered`, the bounds show that they flag only lanes that are deferred already.
+    /// Computes a word with the vector steps of `emit`, and falls back to `operation` in the lanes that they flag.
+    /// `is_covered` says that the bounds make the fallback needless: every flagged lane is already deferred.
     fn with_fallback(
         &mut self,
         operation: ScalarOperation,
@@ -582,13 +582,13 @@ impl StepEmitter<'_> {
     }
 }
 
-/// Returns the kernel that flags the lanes in which the product or the sum is no word. `factor` is not 0.
+/// Returns the kernel for `x * factor + addend`, which flags an overflow of the product or the sum. `factor` is not 0.
 fn affine(factor: i64, addend: i64) -> LaneKernel {
     let mut products = [i64::MIN.saturating_sub(addend), i64::MAX.saturating_sub(addend)];
     if factor < 0 {
         products.reverse();
     }
-    // Both quotients round towards 0, which the domain contains.
+    // The domain contains 0, so rounding towards 0 rounds both of its ends inwards.
     let [min, max] = products.map(|product| product.saturating_div(factor));
     LaneKernel::Affine { factor, addend, domain: WordInterval { min, max } }
 }

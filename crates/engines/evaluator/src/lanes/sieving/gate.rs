@@ -9,7 +9,7 @@ use super::{
 };
 use crate::sieve::{PrimeWindow, with_newer_instructions};
 
-/// The candidates among this many terms are listed at a time.
+/// The number of terms that are searched for candidates at a time.
 const LISTED_TERMS: usize = 1 << 13;
 
 /// What the gate does with consecutive points of a run.
@@ -30,7 +30,7 @@ pub(in crate::lanes) struct GateCandidates {
     factor: u32,
 }
 
-/// Returns the treatment of the first points from `place` on, and their number.
+/// Returns how the gate treats the stretch of points that begins at `place`, and the length of that stretch.
 pub(super) fn next_stretch(source: WindowSource<'_>, place: CallPlace<'_>) -> (GateStretch, u32) {
     let argument = place.argument;
     let offsets = place.offset..place.run.length;
@@ -86,7 +86,7 @@ impl GateCandidates {
         Self { indices: start..end, is_descending, origin, factor }
     }
 
-    /// Replaces `offsets` by those of the next candidates, ascending. Returns false at the end.
+    /// Fills `offsets` with the offsets of the next candidates, ascending. Returns false at the end.
     pub(super) fn list_next(&mut self, window: &PrimeWindow, offsets: &mut Vec<u32>) -> bool {
         let Range { start, end } = self.indices;
         let count = LISTED_TERMS.min(end - start);

@@ -1,9 +1,9 @@
 //! Answers the [sieved calls](crate::routine::SievedCall) of a block from windows of a [sieve](crate::sieve).
 //!
-//! A window is made when a call is reached and enough lanes ask for it. It goes on along the row, so it also serves the
-//! next blocks, and far out the next tasks.
+//! A call makes a window once enough lanes reach it. The window extends along the row, so it also serves the next blocks.
+//! For large arguments it even serves the next tasks.
 //!
-//! All tests of primality read each other's windows. The lanes that no window answers run one by one.
+//! All primality tests share their windows. The lanes that no window answers run one by one.
 #![expect(
     clippy::cast_possible_truncation,
     reason = "an index lies within a window, and an offset within a run"
@@ -39,9 +39,9 @@ use crate::{
     words,
 };
 
-/// No window pays for a shorter run.
+/// A shorter run is not worth a window.
 pub(super) const SIEVED_POINTS_MIN: u32 = 128;
-/// The search for a neighbour takes about as long as this many tests of consecutive numbers.
+/// A search for the next or previous prime takes about as long as this many primality tests of consecutive numbers.
 const NEIGHBOUR_TESTS: u64 = 16;
 
 /// Consecutive lanes that hold points of one run.
@@ -51,22 +51,22 @@ pub(super) struct RunLanes<'a> {
     /// The index of the run's first point among all points.
     pub(super) first_point: u32,
     pub(super) lanes: Range<usize>,
-    /// From the offset in the run of the first lane's point, to beyond that of the last lane's.
+    /// The offsets in the run that these lanes span, from the first lane's point to the last lane's.
     pub(super) offsets: Range<u32>,
     /// Whether the gate's window has chosen these points.
     pub(super) are_candidates: bool,
 }
 
-/// The windows for some runs, and where the points of those stand in the current block.
+/// The current windows, and the lanes that each run occupies in the current block.
 pub(super) struct BlockSieves<'a> {
     source: WindowSource<'a>,
     calls: &'a [SievedCall],
     /// The index of the gate's call.
     gate: Option<usize>,
-    /// The window that each call has made last. The first belongs to the gate, and the others follow.
+    /// The latest window of the gate, followed by the latest window of each call.
     prime_windows: Vec<Option<Arc<PrimeWindow>>>,
     factor_windows: Vec<Option<Arc<FactorWindow>>>,
-    /// Lanes of short runs are not listed.
+    /// The lanes of each run that is long enough to sieve.
     pub(super) parts: Vec<RunLanes<'a>>,
     /// Behind a gate, the index of each lane's point. Otherwise empty.
     pub(super) points: Vec<u32>,
@@ -137,7 +137,7 @@ impl<'a> BlockSieves<'a> {
         }
     }
 
-    /// Notes lanes that follow those of the earlier parts.
+    /// Appends a part, or merges it into the last part if it continues the same run in the same way.
     pub(super) fn add_part(&mut self, part: RunLanes<'a>) {
         match self.parts.last_mut() {
             Some(last)
@@ -150,7 +150,7 @@ impl<'a> BlockSieves<'a> {
         }
     }
 
-    /// Returns what the gate does with the first points from `offset` on, and their number.
+    /// Returns how the gate treats the stretch of points that begins at `offset`, and the length of that stretch.
     pub(super) fn next_stretch(
         &self,
         argument: Progression,
@@ -169,7 +169,7 @@ impl<'a> BlockSieves<'a> {
         self.prime_windows[0].as_ref().is_some_and(|window| candidates.list_next(window, offsets))
     }
 
-    /// Writes the results that windows give. Returns the selected lanes that still need theirs.
+    /// Writes the results that windows give. Returns the selected lanes that still lack a result.
     pub(super) fn answer(&mut self, step: &SievedStep, selected: ScalarLanes<'_>) -> Mask {
         let ScalarLanes { memory, mask, deferred, lanes } = selected;
         let call = &self.calls[step.call];
@@ -217,7 +217,7 @@ impl<'a> BlockSieves<'a> {
             call.selected.memory.remove_range(call.unsieved, call.part.lanes.clone());
             return Some(());
         }
-        // With an odd half of the window's step, the odd indices stand for the even numbers between its terms.
+        // If half the window's step is odd, indices count half steps. An odd index then stands for an even number.
         let shift = |window: &PrimeWindow| (window.terms.step / 2 % 2) as usize;
         let map = |window: &PrimeWindow| call.index_map(window.terms, window.terms.step >> shift(window));
         if !self.prime_windows.iter().flatten().any(|window| map(window).is_some()) {
@@ -305,7 +305,7 @@ impl PartCall<'_> {
         }
     }
 
-    /// A direct evaluation takes `tests` tests of primality.
+    /// Returns a window for `rest` if one pays off. Without a window, each call costs `tests` primality tests.
     fn prime_window(
         &self,
         source: WindowSource<'_>,
@@ -319,7 +319,7 @@ impl PartCall<'_> {
         source.primes(self.place(), request)
     }
 
-    /// Returns the arguments from the part's first point on, if at least its own lie within `domain`.
+    /// Returns the arguments from the part's first point on. Returns `None` unless `domain` holds all those of the part.
     fn rest(&self, domain: &std::ops::RangeInclusive<u64>) -> Option<ArgumentSpan> {
         let span = ArgumentSpan::of(self.argument, self.part.offsets.start..self.part.run.length, domain)?;
         (span.points() >= self.demand.points).then_some(span)
@@ -359,7 +359,7 @@ impl PartCall<'_> {
         }
     }
 
-    /// Writes the result for its offset to each lane, selected or not.
+    /// Writes `result_at(offset)` to each lane of the part, selected or not.
     #[inline]
     fn write(&self, points: &[u32], result_at: impl Fn(u32) -> i64) {
         if self.is_consecutive() {

@@ -1,7 +1,7 @@
-//! Guesses how far a call will go on beyond its run.
+//! Predicts how far a call will continue beyond its run, which decides how far to sieve ahead.
 //!
-//! Blocks and tasks cut a row into runs that are too short for a sieve far out. But a search may end at its next point, and
-//! an audit wants one block. So a call is trusted to go on for a multiple of the points that it has passed on this worker.
+//! For large arguments, a sieve pays off only over many runs. But a search may end at its next point, and an audit needs
+//! just one block. So the prediction is a multiple of the points that the call has already passed on this worker.
 
 use std::{
     hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
@@ -15,10 +15,10 @@ use crate::{
 };
 
 const TRUST_FACTOR: u64 = 64;
-/// Among several rows, a shorter run has no outlook.
+/// In a scan with several rows, a shorter run gets no prediction.
 const ROW_POINTS_MIN: u32 = 1 << 14;
 
-/// A call, from a point of a run on.
+/// A sieved call at one point of a run.
 #[derive(Clone, Copy)]
 pub(super) struct CallPlace<'r> {
     /// The index among the sieved calls.
@@ -30,9 +30,9 @@ pub(super) struct CallPlace<'r> {
 
 pub(super) struct Outlook {
     record: Arc<CallRecord>,
-    /// The points that are expected from the place on, at least those of its run.
+    /// The number of points that are expected from the place on. It covers at least the rest of the run.
     pub(super) points: u64,
-    /// The arguments of the whole row, or all words if its ends are unknown.
+    /// The range of the call's arguments over the whole row, or all words if the row's ends are unknown.
     pub(super) arguments: RangeInclusive<u64>,
 }
 
@@ -76,8 +76,8 @@ impl Outlook {
         self.record.passed_points.fetch_add(points, Relaxed);
     }
 
-    /// Returns whether the call may sieve ahead for as long as `points` points take without a sieve. It may not while
-    /// it is in debt, so sieves that are dropped unused at most double its time.
+    /// Returns whether the call may sieve ahead, at the cost of `points` unsieved points, and records that debt. Passed
+    /// points must repay all earlier debts first, so unused sieves at most double the call's time.
     pub(super) fn borrow(&self, points: u64) -> bool {
         let passed = self.record.passed_points.load(Relaxed);
         let may_borrow = self.record.owed_points.load(Relaxed) <= passed;

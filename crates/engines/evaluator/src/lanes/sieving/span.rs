@@ -8,22 +8,22 @@ use crate::{routine::Progression, sieve::Terms};
 pub(super) const PRIME_ARGUMENTS: RangeInclusive<u64> = 3..=u64::MAX;
 /// A window of primes has at most this many terms, without its margins. It fits the second-level cache.
 pub(super) const PRIME_TERMS_MAX: u64 = 1 << 22;
-/// A window of primes has so many more terms at each end. They serve `is_prime(p + 2)` and `next_prime(p)`.
+/// The number of extra terms at each end of a window of primes. They serve `is_prime(p + 2)` and `next_prime(p)`.
 pub(super) const MARGIN_TERMS: u64 = 1 << 10;
 
-/// The arguments of a call at consecutive points, which are words.
+/// The arguments of a call at consecutive points. All of them fit a word.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ArgumentSpan {
     pub(super) first: u64,
     pub(super) last: u64,
-    /// The positive distance between two of them.
+    /// The positive distance between consecutive arguments.
     pub(super) step: u64,
-    /// The end of the domain towards which they move.
+    /// The end of the domain towards which the arguments move.
     end: u64,
 }
 
 impl ArgumentSpan {
-    /// Takes the arguments at `offsets`, which is not empty, for as long as they stay within `domain`.
+    /// Returns the arguments at `offsets`, up to the first that leaves `domain`. `offsets` must not be empty.
     pub(super) fn of(
         argument: Progression,
         offsets: Range<u32>,
@@ -40,7 +40,7 @@ impl ArgumentSpan {
         self.first.abs_diff(self.last) / self.step + 1
     }
 
-    /// Returns so many arguments from the first on, as far as the domain has them.
+    /// Extends or shortens the span to `points` arguments, but not beyond the end of the domain.
     pub(super) fn resized(self, points: u64) -> Self {
         Self { last: self.end, ..self }.truncated(points)
     }
@@ -86,8 +86,8 @@ impl ArgumentSpan {
         Some(Terms { first: self.lowest(), step: self.step, length: usize::try_from(self.points()).ok()? })
     }
 
-    /// Returns the odd numbers from the lowest to the highest argument and in the margins, at distances of `step`. That is 2,
-    /// or the odd step.
+    /// Returns the terms of a window for this span: odd numbers, `step` apart, that cover the arguments and both margins.
+    /// `step` is 2 or [`Self::odd_step`].
     pub(super) fn odd_terms(self, step: u64) -> Option<Terms> {
         let lowest = self.lowest();
         let first =

@@ -1,4 +1,4 @@
-//! Decides whether a sieve pays for the next points of a row, and finds or makes its window. The estimates are in
+//! Decides whether a sieve pays off for the next points of a row, and finds or makes its window. The estimates are in
 //! nanoseconds, and affect only the speed.
 
 use std::{ops::RangeInclusive, sync::Arc};
@@ -17,18 +17,18 @@ use crate::{
 
 /// A window of factors has 32 terms for each base prime, within these limits.
 const FACTORED_TERMS: RangeInclusive<u64> = 1 << 15..=1 << 18;
-/// Where it has more base primes than that, it has a term for each, up to this limit.
+/// If there are more base primes than such a window has terms, it grows to one term for each, up to this limit.
 const FAR_FACTORED_TERMS_MAX: u64 = 1 << 20;
 const WINDOW_NS: u64 = 2000;
 /// The mean time of a test of primality beyond the table, at consecutive numbers.
 const TEST_NS: u64 = 32;
-/// Windows share a layer if the first multiples of their primes would take each of them longer than this.
+/// Windows share a layer if each would need longer than this to find the first multiples of its sieving primes.
 const UNLAYERED_NS_MAX: u64 = 3_000_000;
 const LAYER_TERMS_MIN: u64 = 16 * PRIME_TERMS_MAX;
-/// Each layer reaches so far into the next, so that every window lies within one.
+/// Consecutive layers overlap by this many terms, so that every window lies within one layer.
 const OVERLAP_TERMS: u64 = PRIME_TERMS_MAX + 4 * MARGIN_TERMS;
 
-/// A call is evaluated `asked` times at every `points` points. A window must hold at least so many points.
+/// How often a call is evaluated: `asked` times in every `points` points. A window must cover at least `points` points.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Demand {
     pub(super) asked: u64,
@@ -40,7 +40,7 @@ impl Demand {
         points.saturating_mul(self.asked) / self.points
     }
 
-    /// Returns the number of points at which the call is evaluated so often.
+    /// Returns the number of points over which the call is evaluated `evaluations` times.
     fn points_for(self, evaluations: u64) -> u64 {
         evaluations.saturating_mul(self.points) / self.asked
     }
@@ -75,14 +75,14 @@ pub(in crate::lanes) struct WindowSource<'a> {
     pub(in crate::lanes) control: &'a Control,
 }
 
-/// A call's wish for a window of primes.
+/// A call's request for a window of primes.
 #[derive(Clone, Copy)]
 pub(super) struct PrimeRequest {
     /// The rest of the run, as far as one window can hold it.
     pub(super) span: ArgumentSpan,
     /// See [`ArgumentSpan::odd_terms`].
     pub(super) step: u64,
-    /// It counts tests of primality.
+    /// The demand, counted in primality tests.
     pub(super) demand: Demand,
     /// The points that the call passes before it asks again, if it gets no window.
     pub(super) unsieved_points: u64,
@@ -140,13 +140,13 @@ impl WindowSource<'_> {
         })
     }
 
-    /// Sieves without a layer, as far as that is quicker than so many tests.
+    /// Sieves without a layer, and only as deep as is quicker than `tests` primality tests.
     fn plain_primes(self, terms: Terms, tests: u64) -> Option<PrimeWindow> {
         let root = terms.last().isqrt();
         let direct_ns = tests * if terms.last() < SIEVE_END { 3 } else { TEST_NS };
         let spare_ns = direct_ns.checked_sub(WINDOW_NS + terms.length as u64)?;
         let is_complete = root <= BasePrimes::MAX && start_ns(terms) <= spare_ns;
-        // The primes among the survivors still take most of the direct time, so a partial sieve gets a small share of it.
+        // A partial sieve must still test the primes, which take most of the time. So it gets a small share of that time.
         let limit = if is_complete {
             root
         } else {
@@ -156,7 +156,7 @@ impl WindowSource<'_> {
             .then(|| self.store.base.with(limit, |primes| PrimeWindow::new(terms, primes, is_complete)))
     }
 
-    /// Returns the layer for a window, if there is one or if one pays.
+    /// Returns the layer that contains a window. Makes the layer if it is missing and would pay off.
     fn layer(self, window: Terms, request: PrimeRequest, outlook: &Outlook) -> Option<Arc<FarLayer>> {
         if start_ns(window) <= UNLAYERED_NS_MAX {
             return None;
@@ -171,11 +171,11 @@ impl WindowSource<'_> {
         self.store.layers.find_or_add(|layer| layer.terms.contains(window), make)
     }
 
-    /// Cuts the row into equal layers, and returns that of `window`. So all threads and tasks choose the same.
+    /// Returns the terms of the layer for `window`. The row is cut into equal layers, so all threads and tasks agree.
     fn layer_terms(self, window: Terms, row: &RangeInclusive<u64>) -> Option<Terms> {
         let step = window.step;
         let residue = window.first % step;
-        // These count the terms from `residue` on.
+        // These are indices in the progression `residue + index * step`.
         let own = window.first / step;
         let first = (row.start() / step).saturating_sub(MARGIN_TERMS + 1).min(own);
         let end = (row.end() / step + MARGIN_TERMS + 1).min((u64::MAX - residue) / step) + 1;
@@ -209,7 +209,7 @@ impl WindowSource<'_> {
         let usual = (32 * primes).max(demand.points).clamp(*FACTORED_TERMS.start(), *FACTORED_TERMS.end());
         let usual = usual.max(primes.min(FAR_FACTORED_TERMS_MAX));
         let span = Some(rest.truncated(usual)).filter(|span| span.points() >= demand.points)?;
-        // Returns the number of direct points that take as long as a window, unless it has fewer.
+        // Returns the cost of a window in unsieved points, or `None` if the window covers fewer points than it costs.
         let price = |span: ArgumentSpan| {
             let term_ns = if matches!(function, Multiplicative::Count(_)) && span.step == 1 { 2 } else { 8 };
             let sieve_ns = WINDOW_NS + span.points() * term_ns + start_ns(span.terms()?);

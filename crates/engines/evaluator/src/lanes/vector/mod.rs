@@ -7,7 +7,7 @@
 #[cfg(target_arch = "x86_64")]
 mod x86;
 
-/// Adding this double to one of a magnitude below 2^51 rounds that to an integer, which stands in the low bits.
+/// Adding this to a double of a magnitude below 2^51 rounds it to an integer, which the low bits of the sum then hold.
 const ROUNDING: f64 = 6_755_399_441_055_744.0;
 
 /// Arithmetic wraps. A `u32` of `bits` has a bit for each lane, from the lowest. The methods named `float_` read the words
@@ -27,7 +27,7 @@ pub(super) trait WordVector: Copy {
     fn plus(self, other: Self) -> Self;
     fn minus(self, other: Self) -> Self;
     fn times(self, other: Self) -> Self;
-    /// Multiplies the low 32 bits, without a sign.
+    /// Multiplies the low 32 bits as unsigned numbers.
     fn times_halves(self, other: Self) -> Self;
     fn and(self, other: Self) -> Self;
     fn or(self, other: Self) -> Self;
@@ -39,10 +39,10 @@ pub(super) trait WordVector: Copy {
     fn equal_bits(self, other: Self) -> u32;
     fn greater_bits(self, other: Self) -> u32;
     fn sign_bits(self) -> u32;
-    /// Ignores the bits beyond its lanes.
+    /// Ignores the bits beyond the vector's lanes.
     fn select(bits: u32, then: Self, otherwise: Self) -> Self;
     fn if_negative(self, then: Self, otherwise: Self) -> Self;
-    /// Moves the selected lanes to the front, and leaves garbage behind them. There are no bits beyond its lanes.
+    /// Moves the selected lanes to the front, and leaves garbage behind them. `bits` must select only existing lanes.
     fn compress(self, bits: u32) -> Self;
     /// Rounds to the nearest double.
     fn to_float(self) -> Self;

@@ -21,7 +21,7 @@ macro_rules! instructions {
     )*};
 }
 
-/// For each set of four lanes, the indexes of the halves of its lanes.
+/// For each mask of four lanes, the permutation of 32-bit halves that moves the selected lanes to the front.
 static COMPRESSIONS: [[u32; 8]; 16] = {
     let mut table = [[0; 8]; 16];
     let mut bits = 0;

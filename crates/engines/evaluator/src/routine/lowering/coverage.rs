@@ -1,5 +1,5 @@
-//! Lets a routine record the coverage that exact arithmetic records. An event of a reducer may happen in a loop, so it
-//! sets a flag, which the end of the routine reads. So does a `%` of a fraction.
+//! Lets a routine record the same coverage as exact arithmetic. A loop cannot record coverage, so a reducer's event or a
+//! `%` of a fraction sets a flag instead. The end of the routine records the flagged events.
 
 use expression::Header;
 use job::expressions::{Coverage, HeaderCoverage};
@@ -8,7 +8,7 @@ use super::{Expectation, Lowering};
 use crate::routine::{bounds::IntegerBounds, builder::Bounded, code::Instruction};
 
 impl Lowering<'_> {
-    /// Gives each event its flag. The first header is that of the scan, which needs none.
+    /// Gives each event a cleared flag. The first header is the scan's own, and needs no flags.
     pub(super) fn clear_flags(&mut self) -> Option<()> {
         let headers = HeaderCoverage::all().take(self.headers.len()).skip(1);
         let remainder = (self.expectation >= Expectation::Short).then_some(Coverage::FRACTION_REMAINDER);
@@ -20,7 +20,7 @@ impl Lowering<'_> {
         Some(())
     }
 
-    /// Returns whether a `%` may have fractions here. The gate is tested before there are flags.
+    /// Returns whether a `%` may take fractions here. Within the gate it may not, because its flag does not exist yet.
     pub(super) fn records_fraction_remainders(&mut self) -> bool {
         self.expects(Expectation::Short) && !self.flags.is_empty()
     }

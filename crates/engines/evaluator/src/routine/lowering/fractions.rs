@@ -32,7 +32,7 @@ impl Lowering<'_> {
         }
     }
 
-    /// Moves the sign to the numerator, and defers a denominator of 0.
+    /// Makes a fraction with a positive denominator. Defers the points at which the denominator is 0.
     pub(super) fn over(&mut self, mut numerator: Bounded, mut denominator: Bounded) -> Option<Fraction> {
         if denominator.bounds.min < 0 {
             let is_negative = self.builder.compare(Comparison::Less, &denominator, &Bounded::constant(0))?;
@@ -64,7 +64,7 @@ impl Lowering<'_> {
         }
     }
 
-    /// Returns the numerators over that denominator.
+    /// Returns the numerators of two fractions over their common denominator.
     fn numerators(&mut self, left: &Fraction, right: &Fraction) -> Option<[Bounded; 2]> {
         let [of_left, of_right] = Self::cofactors(left, right);
         Some([self.times(&left.numerator, &of_left)?, self.times(&right.numerator, &of_right)?])

@@ -10,9 +10,8 @@ use crate::routine::{
 };
 
 impl Lowering<'_> {
-    /// Tests the gate, and lowers `point` for the points that pass it. The inner `None` stands for a gate whose argument
-    /// is the same at all points.
-    #[expect(clippy::option_option, reason = "the outer one is that of every method here")]
+    /// Tests the gate, and lowers `point` for the points that pass it. Returns `Some(None)` if the gate is constant.
+    #[expect(clippy::option_option, reason = "the outer `None` means failure, as in every method here")]
     pub(super) fn behind_gate(
         &mut self,
         gate: Gate<'_>,

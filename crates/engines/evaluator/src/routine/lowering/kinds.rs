@@ -23,7 +23,7 @@ impl Lowering<'_> {
         self.sides != SideRule::Digests
     }
 
-    /// Returns whether the routine expects at least `expectation`. If not, notes that such a routine is worth making.
+    /// Returns whether this routine has at least `expectation`. If not, asks for a further routine that has it.
     pub(super) fn expects(&mut self, expectation: Expectation) -> bool {
         if self.expectation < expectation {
             self.next_expectation =
@@ -32,7 +32,7 @@ impl Lowering<'_> {
         self.expectation >= expectation
     }
 
-    /// Defers the points at which `number` is no exact integer.
+    /// Converts `number` to an integer, and defers the points at which it is not exactly one.
     pub(super) fn integer(&mut self, number: Number) -> Option<Bounded> {
         match number {
             Number::Integer(integer) => Some(integer),
@@ -55,7 +55,7 @@ impl Lowering<'_> {
         self.integer(number).map(Number::Integer)
     }
 
-    /// Returns the value for a variable.
+    /// Converts `number` to a form that a variable can hold, and counts the work for binding it.
     pub(super) fn bound(&mut self, number: Number) -> Option<Number> {
         let mut number = self.expected(number)?;
         if let Number::Real(real) = &mut number {
@@ -85,7 +85,7 @@ impl Lowering<'_> {
         }
     }
 
-    /// Returns a value that exact arithmetic has computed, and counts the work for its enclosure.
+    /// Lowers a constant that exact arithmetic has computed, and counts the work for its enclosure.
     pub(super) fn closed(&mut self, value: ClosedValue) -> Option<Number> {
         let Some(exact) = value.exact() else {
             let (ball, code_units) = self.closed_arithmetic.ball(&value)?;
@@ -105,7 +105,7 @@ impl Lowering<'_> {
         Some(Number::Real(Real { closed: Some(value), ..real }))
     }
 
-    /// Returns whether a step of these integers may give something else.
+    /// Returns whether a step on integers with these bounds may give a fraction or a real number.
     pub(super) fn leaves_integers(&mut self, step: &PostfixStep, operands: &[&IntegerBounds]) -> bool {
         if !self.has_general_rewrites() {
             return false;
@@ -123,9 +123,9 @@ impl Lowering<'_> {
         }
     }
 
-    /// Applies a step that has or gives a number that is no integer.
+    /// Applies a step of which an operand or the result is not an integer.
     pub(super) fn apply(&mut self, step: &PostfixStep, mut operands: Vec<Number>) -> Option<Number> {
-        // `%` records an event, and a point pays for `prime_pi` by rules of its own.
+        // Constants are folded, except by `%`, which records coverage, and `prime_pi`, which has its own charges.
         if !matches!(step, PostfixStep::Binary(BinaryOperator::Modulo) | PostfixStep::Call(Function::PrimePi))
             && let Some(closed) = operands.iter().map(Number::as_closed).collect()
         {
@@ -144,7 +144,7 @@ impl Lowering<'_> {
         }
     }
 
-    /// Turns those operands of a step into integers that must be integers, or are expected to be.
+    /// Converts an operand to an integer if the step requires one, or if the routine's expectation assumes one.
     pub(super) fn prepare(&mut self, step: &PostfixStep, operands: &mut [StackEntry]) -> Option<()> {
         use Function as F;
         let has_only_quotients = operands.iter().all(|operand| {
@@ -258,7 +258,7 @@ impl Lowering<'_> {
         self.compare_fractions(operator, &left, &right)
     }
 
-    /// Returns the value of `arm(true)` where `boolean` is true, and that of `arm(false)` elsewhere. Neither is a quotient.
+    /// Lowers `if boolean { arm(true) } else { arm(false) }`. An arm must not return a [`Number::Quotient`].
     pub(super) fn choice(
         &mut self,
         boolean: &Bounded,
@@ -301,7 +301,7 @@ impl Lowering<'_> {
         }
     }
 
-    /// Returns a number in new registers, which can take any of these numbers. They are of one kind.
+    /// Returns a number in new registers that can hold `first` or any of `others`. All must be of the same kind.
     pub(super) fn registers_for(
         &mut self,
         first: &Number,

@@ -24,7 +24,7 @@ struct LoweredReducer<'e> {
     reducer: Reducer,
     header: &'e Header,
     body: &'e Expression,
-    /// The sum, product, count or chosen value so far. For `exists` and `all`, whether the answer is still open.
+    /// The sum, product, count or chosen value so far. For `exists` and `all`, whether the answer is still undecided.
     state: Register,
     /// The value of `state` before the first turn.
     initial: Bounded,
@@ -38,12 +38,12 @@ struct LoweredReducer<'e> {
     first_slot: usize,
     /// The variables of the recurrence.
     carried: Vec<Register>,
-    /// Takes the place of `state` if the terms are no integers.
+    /// Replaces `state` if the terms are fractions or real numbers.
     total: Option<Total>,
 }
 
 impl Lowering<'_> {
-    /// No point that keeps its budget has more turns.
+    /// Returns a bound on the turns of a point that stays within its budget.
     fn turns_max(&self) -> Integer {
         Integer::from(self.point_units / TURN_UNITS) + 1
     }
@@ -73,7 +73,7 @@ impl Lowering<'_> {
         bounds: &IntegerBounds,
         is_guessed: bool,
     ) -> Option<Bounded> {
-        // The state gets its bounds from the result, so they must not widen the guess.
+        // The state's bounds will come from the result. Until then it gets the narrowest, so it cannot widen the guess.
         let old = Bounded::register(state, IntegerBounds::boolean(), is_guessed);
         let operation = Operation::Binary(operator);
         let new =
@@ -83,7 +83,7 @@ impl Lowering<'_> {
         Some(new)
     }
 
-    /// Ends a reducer or an iteration that began with `was_in_loop`.
+    /// Ends a reducer or an iteration. Restores `is_in_loop`, and observes the turns of an outermost loop.
     fn leave_loop(&mut self, was_in_loop: bool, turns: Option<Register>) -> Option<()> {
         self.is_in_loop = was_in_loop;
         turns.map_or(Some(()), |turns| self.observe(&self.counter_value(turns)))
@@ -194,7 +194,7 @@ impl Lowering<'_> {
         let length = Integer::from(&values.max - &values.min) + 1_u32;
         let points = (length * outer_points).min(self.turns_max());
         let comparison = if *includes_end { Comparison::LessOrEqual } else { Comparison::Less };
-        // Without a filter, the flag is set before the loop, and costs its turns nothing.
+        // Without a filter, the flag can be set once before the loop instead of in each turn.
         if inner.is_empty() && lowered.header.filter.is_none() && !lowered.evaluated.is_empty() {
             let has_value = self.builder.compare(comparison, first, end)?;
             self.only_if(&has_value, &mut |lowering| lowering.set_flag(lowered.evaluated))?;
@@ -332,7 +332,7 @@ impl Lowering<'_> {
         }
     }
 
-    /// Appends the loop if its state keeps the `assumed` bounds, and returns whether it does.
+    /// Appends the loop if its state stays within the `assumed` bounds. Returns whether it was appended.
     fn iteration_loop(&mut self, iteration: &LoweredIteration<'_>, assumed: &IntegerBounds) -> Option<bool> {
         let registers = self.builder.registers.len();
         let outer_units = std::mem::take(&mut self.units);

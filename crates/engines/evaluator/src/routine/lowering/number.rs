@@ -13,15 +13,15 @@ use crate::{
 
 #[derive(Debug, Clone)]
 pub(super) enum Number {
-    /// A boolean is one too.
+    /// An integer, or a boolean as 0 or 1.
     Integer(Bounded),
-    /// One integer over another. No instruction has been appended, so it must be used once, and stands in no variable.
+    /// A division of two integers that has no instruction yet. It must be used exactly once, so no variable may hold it.
     Quotient(Bounded, Bounded),
     Fraction(Fraction),
     Real(Real),
 }
 
-/// What a routine expects of the values that may be fractions. Each kind serves points that the one before it defers.
+/// What a routine assumes about values that may be fractions. Each variant settles points that the previous one defers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Expectation {
     /// A quotient that takes part in further integer arithmetic is an integer.
@@ -76,7 +76,7 @@ impl Number {
         matches!(self, Self::Real(_))
     }
 
-    /// Returns the size of an integer, and 0 for a number that counts its own work.
+    /// Returns the bit length of an integer. Returns 0 for other numbers, whose operations count their work themselves.
     pub(super) fn integer_bits(&self) -> u32 {
         if let Self::Integer(integer) = self { integer.bounds.bits() } else { 0 }
     }
@@ -99,7 +99,7 @@ impl Number {
         }
     }
 
-    /// Returns the registers and constants of which it consists.
+    /// Returns the registers and constants that make up the number.
     pub(super) fn parts(&self) -> Vec<&Bounded> {
         match self {
             Self::Integer(part) | Self::Real(Real { ball: part, .. }) => vec![part],
@@ -119,7 +119,7 @@ impl Number {
     }
 }
 
-/// It need not be in lowest terms.
+/// A fraction, which need not be in lowest terms.
 #[derive(Debug, Clone)]
 pub(super) struct Fraction {
     pub(super) numerator: Bounded,
@@ -142,27 +142,27 @@ impl Fraction {
 pub(super) struct Real {
     /// Holds the [bits](crate::ball::Ball::to_bits) of a valid ball.
     pub(super) ball: Bounded,
-    /// Its size wherever exact arithmetic keeps it exact. `None` if that is nowhere.
+    /// A bound on the value's size at the points where exact arithmetic keeps it exact. `None` if it is never exact.
     pub(super) exact: Option<ExactSize>,
-    /// Whether that is everywhere.
+    /// Whether the value is exact at every point.
     pub(super) is_rational: bool,
-    /// The work for enclosing it. That has been counted once.
+    /// The work for one enclosure of the value. The first enclosure is already counted.
     pub(super) code_units: u64,
     pub(super) closed: Option<ClosedValue>,
 }
 
 impl Real {
-    /// A value that is exact nowhere.
+    /// Returns a value that is never exact.
     pub(super) fn enclosed(ball: Bounded, code_units: u64) -> Self {
         Self { ball, exact: None, is_rational: false, code_units, closed: None }
     }
 
-    /// A value that is exact everywhere.
+    /// Returns a value that is exact at every point.
     pub(super) fn rational(ball: Bounded, size: ExactSize) -> Self {
         Self { ball, exact: Some(size), is_rational: true, code_units: 0, closed: None }
     }
 
-    /// Returns a value in `ball` that is one of these two.
+    /// Describes a value that `ball` holds, and that may be either `self` or `other`.
     pub(super) fn or(&self, other: &Self, ball: Bounded) -> Self {
         Self {
             ball,

@@ -1,4 +1,4 @@
-//! Translates the powers that may be no integers.
+//! Translates the powers whose results may be fractions or real numbers.
 
 use expression::{BinaryOperator, Comparison};
 use rug::Integer;
@@ -18,11 +18,12 @@ use crate::{
     values::work_bounds::ExactSize,
 };
 
-/// A constant exponent with a numerator of up to this many bits takes a root and products, which keep integers exact.
+/// If an exponent's numerator is a constant of up to this many bits, a root and products replace `exp` and `ln`. They
+/// keep integers exact.
 const MULTIPLIED_BITS_MAX: u32 = 6;
-/// Exact arithmetic refuses no exponent up to this one for an enclosed base.
+/// For an enclosed base, exact arithmetic accepts every exponent up to this one.
 const EXPONENT_MAX: u64 = 1 << 40;
-/// In a loop, an exact power may have this share of the usual size, so that the budget allows many turns.
+/// In a loop, the size limit of an exact power is divided by this, so that the budget allows many turns.
 const LOOP_SIZE_SHARE: u64 = 8;
 
 impl Lowering<'_> {
@@ -43,7 +44,7 @@ impl Lowering<'_> {
         self.real_power(&base, exponent).map(Number::Real)
     }
 
-    /// Defers the negative exponents, unless none is positive.
+    /// Raises a fraction to an integer power. If the exponent may have either sign, its negative values are deferred.
     fn fraction_power(&mut self, mut base: Fraction, mut exponent: Bounded) -> Option<Fraction> {
         if exponent.bounds.min < 0 && exponent.bounds.max <= 0 {
             base = self.over(base.denominator, base.numerator)?;

@@ -1,7 +1,7 @@
 //! Translates real terms to operations on [balls](crate::ball), which only the CPU runs.
 //!
 //! Exact arithmetic keeps some values of a real term exact, such as `sqrt(9/4)`, and charges for those by their size. So each
-//! step counts the work of both ways.
+//! step counts the work both for the exact result and for the enclosure.
 
 use expression::{BinaryOperator, Comparison, Function};
 use rug::Rational;
@@ -22,9 +22,9 @@ use crate::{
     words,
 };
 
-/// No operation on two exact values of this size is refused for its size.
+/// Exact arithmetic never refuses an operation for its size if both operands have at most this many bits.
 const EXACT_SIZE_BITS_MAX: u64 = EXACT_BITS_MAX / 8;
-/// An exact value may have one bit for so many units of a point's budget. Some ten operations on it then fit that budget.
+/// A point's budget, divided by this, limits the bits of an exact value. About ten operations on it then fit the budget.
 const UNITS_PER_EXACT_BIT: u64 = 1 << 10;
 
 /// What exact arithmetic does in a step.
@@ -43,12 +43,12 @@ pub(super) fn exact_ball(word: i64) -> Bounded {
 }
 
 impl Lowering<'_> {
-    /// Returns the size up to which a routine follows an exact power, sum or product.
+    /// Returns the maximum size of an exact power, sum or product at a point that the routine settles.
     pub(super) fn exact_bits_max(&self) -> u64 {
         (self.point_units / UNITS_PER_EXACT_BIT).min(EXACT_SIZE_BITS_MAX / 8)
     }
 
-    /// Returns a running sum, of which the routine does not know whether it is exact.
+    /// Returns a running sum that arrives as a ball. The routine does not know whether the sum is exact.
     pub(super) fn enclosed_sum(&mut self, ball: Bounded) -> Option<Number> {
         let real = Real::rational(ball, ExactSize { numerator: INPUT_BITS_MAX, denominator: INPUT_BITS_MAX });
         self.bound(Number::Real(Real { is_rational: false, ..real }))
@@ -246,8 +246,8 @@ impl Lowering<'_> {
         }
     }
 
-    /// A formula encloses the function's values on the whole ball, and so it holds the enclosure of exact arithmetic. Its
-    /// constants are blurred, so its result never claims to be exact.
+    /// Composes a function from ball operations. The result encloses its values on all of `x`, and so contains the
+    /// enclosure of exact arithmetic. The constants are marked as inexact, so the result never claims to be exact.
     fn transcendental(&mut self, function: Function, x: &Bounded) -> Option<Bounded> {
         let constant =
             |value: i32| Some(Bounded::constant(Ball::of_exact(&Rational::from(value))?.blurred().to_bits()));

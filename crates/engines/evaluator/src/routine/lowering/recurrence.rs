@@ -6,7 +6,7 @@ use super::Lowering;
 use crate::routine::{builder::Bounded, code::Register};
 
 impl Lowering<'_> {
-    /// Returns a register for each variable, which holds its start.
+    /// Returns a register for each variable, set to the variable's initial value.
     pub(super) fn start_recurrence(&mut self, recurrence: &Recurrence) -> Option<Vec<Register>> {
         self.builder.has_guess = true;
         let mut states = Vec::new();
@@ -20,7 +20,7 @@ impl Lowering<'_> {
         Some(states)
     }
 
-    /// Takes one step, and lowers `body` with the next values in scope. The registers get them only afterwards.
+    /// Computes the variables' next values, and lowers `body` with them in scope. Assigns them to `states` afterwards.
     pub(super) fn step_recurrence(
         &mut self,
         recurrence: &Recurrence,
@@ -41,7 +41,7 @@ impl Lowering<'_> {
             let next = self.expression(next)?;
             let next = self.builder.narrow(&next, bounds.width())?;
             self.count_step(next.bounds.bits())?;
-            // The value may be the register of another variable, which is assigned first.
+            // The value is copied, because it may be another variable's register, which is overwritten first.
             let copy = self.builder.new_register(next.bounds.clone());
             self.builder.assign(copy, &next)?;
             nexts.push(Bounded::register(copy, next.bounds, next.is_guessed));

@@ -1,5 +1,5 @@
-//! Translates a `%` that reaches into its dividend. Each power, `fib` and `!` is taken modulo the divisor, and the rest is
-//! a polynomial in those remainders.
+//! Translates a `%` whose dividend is evaluated modulo the divisor. Each power, `fib` and `!` is reduced first, and the
+//! rest of the dividend is a polynomial in those remainders.
 
 use expression::{BinaryOperator, DividendPart, Expression, Function};
 

@@ -1,4 +1,4 @@
-//! Lets a routine compute no term twice: it keeps the terms that a loop does not change, and reads the tables of its scan.
+//! Avoids computing a term twice: a routine keeps the invariant terms of its loops, and reads the tables of its scan.
 
 use expression::{BinaryOperator, Comparison, Form, Function, PostfixStep, Slot, TableKind, TableRead};
 use job::expressions::HeaderCoverage;
@@ -18,12 +18,12 @@ use crate::{
     words::{STEP_UNITS, TABLE_READ_UNITS_MAX},
 };
 
-/// A term that a loop around it does not change.
+/// A loop-invariant term. The first turn that needs it computes it.
 #[derive(Clone, Copy)]
 pub(super) struct KeptTerm {
     steps: *const [PostfixStep],
     is_missing: Register,
-    /// They take the parts of its value. Only a fraction needs the second.
+    /// The registers for the parts of its value. Only a fraction needs the second.
     registers: [Register; 2],
     /// The most work for computing it, apart from its loops. `None` until it is lowered.
     units: Option<u64>,
@@ -41,7 +41,7 @@ fn is_quick(step: &PostfixStep) -> bool {
     }
 }
 
-/// A routine computes any other formula itself, as long as its values are short.
+/// Returns whether a read is of a constant without a loop. A routine computes other formulas itself if they are short.
 fn is_constant_term(read: &TableRead<'_>) -> bool {
     read.as_loop().is_none() && read.table.kind == TableKind::Constant
 }
@@ -83,7 +83,7 @@ impl Lowering<'_> {
         result
     }
 
-    /// Returns the length of the longest term at the start of `steps` that is kept, or is read from a table and no loop.
+    /// Returns the length of the longest term at the start of `steps` that is loop-invariant or a tabulated constant.
     pub(super) fn shared_length(&self, steps: &[PostfixStep]) -> Option<usize> {
         let reads = self.reads.iter().filter(|read| is_constant_term(read));
         let terms =
@@ -107,7 +107,7 @@ impl Lowering<'_> {
         value
     }
 
-    /// Reads a term without a form from its table, unless the routine computes it as quickly.
+    /// Reads a constant term from its table. Lowers the term itself if it has no table, or if that is as quick.
     fn constant_term(&mut self, steps: &[PostfixStep]) -> Option<Number> {
         let is_read = |read: &TableRead<'_>| std::ptr::eq(read.steps, steps) && is_constant_term(read);
         let Some(number) = self.reads.iter().position(is_read) else { return self.number(steps) };
@@ -122,8 +122,7 @@ impl Lowering<'_> {
         })
     }
 
-    /// Lowers the argument of a test. A sieve computes its coefficients itself, so they come from no table if that is
-    /// possible.
+    /// Lowers the argument of a test, without tables if possible. A sieve must compute the coefficients itself.
     pub(super) fn sieved_argument(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
         let has_form = steps.iter().any(|step| matches!(step, PostfixStep::Form(_)));
         if self.reads.is_empty() || self.is_in_loop || has_form {
@@ -181,8 +180,8 @@ impl Lowering<'_> {
         Some(value)
     }
 
-    /// Lowers the read with this number. Where a function has no entry, the routine runs its loop. Any other point without an
-    /// entry is deferred.
+    /// Lowers the table read with this number. If the entry is missing, the routine runs the loop of a function's table,
+    /// and defers the point for any other table.
     fn recall(&mut self, number: usize) -> Option<Number> {
         let read = &self.reads[number];
         let was_in_loop = self.is_in_loop;
@@ -286,9 +285,9 @@ impl Lowering<'_> {
         Some(value)
     }
 
-    /// Without real terms, the checksum needs to know that the entry is exact.
+    /// Reads an entry as a ball. In a scan without real terms the entry must be exact, because the checksum relies on that.
     fn real_entry(&mut self, number: usize, operands: &[Bounded]) -> Option<Number> {
-        /// Leaves the budget room for the operations on a long fraction, the more so in a loop.
+        /// Divisors of the size limit, outside and inside a loop. They leave budget for the operations on a long fraction.
         const SHARES: [u64; 2] = [8, 64];
         let bits = self.exact_bits_max() / SHARES[usize::from(self.is_in_loop)];
         let is_rational = !self.sides.has_reals();

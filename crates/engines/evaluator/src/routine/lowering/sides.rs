@@ -1,4 +1,4 @@
-//! Translates comparisons, with what the checksum takes of their sides by the scan's [`SideRule`].
+//! Translates comparisons, and feeds their sides to the checksum as the scan's [`SideRule`] prescribes.
 
 use expression::{BinaryOperator, Comparison, Function, PostfixStep};
 
@@ -38,7 +38,7 @@ impl Lowering<'_> {
 
     fn side(&mut self, steps: &[PostfixStep]) -> Option<Number> {
         let side = match self.number(steps)? {
-            // Such a side is mostly a ratio, and costs hardly more as a fraction.
+            // With a varying divisor the side is rarely an integer, and a fraction costs hardly more.
             Number::Quotient(dividend, divisor) if !self.is_in_loop && divisor.as_constant().is_none() => {
                 Number::Fraction(self.fraction(Number::Quotient(dividend, divisor))?)
             }
@@ -120,7 +120,7 @@ impl Lowering<'_> {
         builder.require(&is_ordinary)
     }
 
-    /// Observes the result of a function if it is evidence. The gate is tested before the point is known.
+    /// Observes the result of a function if it is evidence. Within the gate, `point` is still empty and nothing counts.
     pub(super) fn observe_call(&mut self, function: Function, result: &Number) -> Option<()> {
         let is_evidence = self.sides.takes_values_of(function) && !self.point.is_empty();
         match result {
@@ -129,10 +129,10 @@ impl Lowering<'_> {
         }
     }
 
-    /// Returns the ball of a term of a real record.
+    /// Returns the ball of a term in a scan for a real minimum or maximum, and observes the term's size word.
     pub(super) fn contender(&mut self, term: Number) -> Option<Bounded> {
         let term = self.real(term)?;
-        // A block refuses a far longer term.
+        // An exact term must stay well below the size at which a block refuses it.
         term.exact
             .is_none_or(|size| size.bits() < u64::from(wire::limits::BLOCK_VALUE_BITS_MAX) / 2)
             .then_some(())?;

@@ -17,7 +17,7 @@ use crate::{
     values::work_bounds::ExactSize,
 };
 
-/// The state of such a reducer.
+/// The state of a reducer whose terms are fractions or real numbers.
 pub(super) struct Total {
     /// Its value after the loop.
     pub(super) value: Number,
@@ -72,8 +72,8 @@ impl Lowering<'_> {
         Some(Total { value: self.bound(state)?, starts })
     }
 
-    /// The denominator of a sum is the least common multiple of those of its terms. So it bounds that of any partial sum of
-    /// exact arithmetic, whatever its order.
+    /// Adds or multiplies fractions. A sum keeps the least common multiple of its terms' denominators. That bounds the
+    /// denominator of every partial sum, in whichever order exact arithmetic adds the terms.
     fn add_fraction(&mut self, operator: BinaryOperator, term: &Fraction) -> Option<Total> {
         self.builder.has_guess = true;
         let width = self.builder.guessed_width;
@@ -92,7 +92,7 @@ impl Lowering<'_> {
         let next = if keeps_denominator(operator, term) {
             vec![self.builder.binary(operator, &numerator, &term.numerator)?]
         } else if operator == BinaryOperator::Multiply {
-            // A factor 0 would hide how far the other factors grow.
+            // A zero factor would hide the size of the other factors' product, for which exact arithmetic may charge.
             let is_nonzero =
                 self.builder.compare(expression::Comparison::NotEqual, &numerator, &Bounded::constant(0))?;
             self.builder.require(&is_nonzero)?;
@@ -123,12 +123,12 @@ impl Lowering<'_> {
         let operation = if is_product { BallOperation::Multiply } else { BallOperation::Add };
         let next = self.builder.ball(operation, &[&ball, &term.ball])?;
         if is_product && !term.is_rational {
-            // A product around zero could hide an exponent that exact arithmetic refuses.
+            // Defers a product whose ball contains 0. It could hide a huge negative exponent, which exact arithmetic refuses.
             self.builder.ball(BallOperation::Order, &[&next, &exact_ball(0)])?;
         }
         self.builder.assign(register, &next)?;
         let size = match term.exact {
-            // The reducer is exact without a term.
+            // The terms are never exact, but an empty sum or product is.
             None => ExactSize::of_integer(1_u32),
             Some(size) if size.is_integer() && !is_product => {
                 let total = ExactSize::of_integer(size.numerator + u64::from(u64::BITS));
@@ -158,7 +158,7 @@ impl Lowering<'_> {
         Some(Total { value: Number::Real(total), starts })
     }
 
-    /// Defers the points that come here more than `limit` times. Returns the counter.
+    /// Defers the points that run this code more than `limit` times. Returns the counter.
     fn limit_turns(&mut self, limit: u64) -> Option<Register> {
         let counts = IntegerBounds::new(0, limit);
         let register = self.builder.new_register(counts.clone());

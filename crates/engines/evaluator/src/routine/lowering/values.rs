@@ -1,4 +1,4 @@
-//! Translates the values of a reducer's variable. Its loop always counts through a range, from which they follow.
+//! Translates the values of a reducer's variable. The loop always counts through a range, and derives each value from it.
 
 use expression::{BinaryOperator, Comparison, Expression, Function, Values};
 
@@ -12,7 +12,7 @@ use crate::{
     words::{self, FactorList, LISTED_VALUE_UNITS, WIDE_STEP_UNITS},
 };
 
-/// Each turn compares its index with that of every item, so exact arithmetic is quicker for a longer list.
+/// Exact arithmetic is quicker for a longer list, because each turn of a routine tests the index of every item.
 const LIST_ITEMS_MAX: usize = 64;
 
 /// The range that a loop counts through.
@@ -51,7 +51,7 @@ impl Lowering<'_> {
             }
             Values::Open { first } => {
                 let first = self.expression(first)?;
-                // The budget ends before this.
+                // The budget runs out before the loop reaches this end.
                 let end = Bounded::constant(&first.bounds.max + turns_max);
                 Some(CountedValues { first, end, includes_end: true, kind })
             }
@@ -82,7 +82,7 @@ impl Lowering<'_> {
             FactorList::Divisors => Function::DivisorCount,
             FactorList::PrimeFactors => Function::Omega,
         };
-        // This call defers a number that is no positive word.
+        // This call defers the point unless the number is a positive word.
         let length = self.builder.call(counting, std::slice::from_ref(&number))?;
         let length = self.builder.restricted(&length, &IntegerBounds::new(0, LISTED_VALUES_MAX))?;
         self.count_units(words::call_units(Function::Totient, number.bounds.bits()));
@@ -163,7 +163,7 @@ impl Lowering<'_> {
         self.builder.assign(*weight, &next)
     }
 
-    /// It is 0 only after the last turn.
+    /// Returns the weight of the current digit. It is positive, since it reaches 0 only after the last turn.
     fn weight(&self, register: Register) -> Bounded {
         let bounds = IntegerBounds::new(1, &self.builder.registers[register.0 as usize].max);
         Bounded::register(register, bounds, false)
