@@ -186,7 +186,7 @@ impl<'l> Line<'l> {
 
     fn plain(self, expression: &Expression) -> Result<Answer, EvalStop> {
         let headers = expression.headers();
-        let mut builder = CodeBuilder::new(self.rules.choices.version, &headers);
+        let mut builder = CodeBuilder::new(self.rules.choices, &headers);
         let start = builder.add(expression, 0);
         let code = builder.finish();
         let evidence = if expression.is_value() {
@@ -236,7 +236,7 @@ impl<'l> Line<'l> {
 
     /// Requests a `for` or a `find`, or first a reducer in its leading `let`s.
     fn search(self, scan: &Scan) -> Result<Answer, EvalStop> {
-        let mut builder = CodeBuilder::new(self.rules.choices.version, &[]);
+        let mut builder = CodeBuilder::new(self.rules.choices, &[]);
         let starts: Vec<_> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let code = builder.finish();

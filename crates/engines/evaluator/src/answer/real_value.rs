@@ -104,7 +104,7 @@ pub(super) fn enclose_within(
     control: &Control,
 ) -> Result<CountedValue, Cancelled> {
     let aim = PrecisionAim { bits: bits.clamp(PRECISION_BITS_FIRST, BITS_MAX) };
-    let mut builder = CodeBuilder::new(aim.rules().choices.version, &[]);
+    let mut builder = CodeBuilder::new(aim.rules().choices, &[]);
     let start = builder.add(expression, 0);
     let code = builder.finish();
     let mut work = WorkBudget::new(units, control);

@@ -24,15 +24,13 @@ use expression::{
     NamedConstant, NamedHeader, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, TableRead,
     Values, split_last_operand,
 };
-use job::{
-    answers::Version,
-    expressions::{Coverage, HeaderCoverage},
-};
+use job::expressions::{Coverage, HeaderCoverage};
 
 use super::lists::ListKind;
 use crate::{
+    choices::{Choices, Costs},
     number_theory::literal,
-    values::{history, remainder::DividendCode, value::StackValue},
+    values::{remainder::DividendCode, value::StackValue},
 };
 
 /// The index of an operation.
@@ -276,7 +274,7 @@ struct CalledFunction<'e> {
 }
 
 pub(crate) struct CodeBuilder<'e> {
-    version: Version,
+    choices: &'static Choices,
     headers: &'e [NamedHeader<'e>],
     code: EvalCode,
     functions: Vec<CalledFunction<'e>>,
@@ -289,9 +287,9 @@ pub(crate) struct CodeBuilder<'e> {
 }
 
 impl<'e> CodeBuilder<'e> {
-    pub(crate) fn new(version: Version, headers: &'e [NamedHeader<'e>]) -> Self {
+    pub(crate) fn new(choices: &'static Choices, headers: &'e [NamedHeader<'e>]) -> Self {
         Self {
-            version,
+            choices,
             headers,
             code: EvalCode::default(),
             functions: Vec::new(),
@@ -464,7 +462,7 @@ impl<'e> CodeBuilder<'e> {
     #[inline(never)]
     fn begin_invariant_terms(&mut self, form: &'e Form, scope: CodeScope) -> Range<usize> {
         let first = self.invariant_terms;
-        if form.is_loop() && self.version.dialect().has_general_rewrites() {
+        if form.is_loop() && self.choices.keeps_invariant_terms {
             for term in form.invariant_terms(scope.variables as usize) {
                 self.shared.entry((term.as_ptr(), term.len(), TermSource::EarlierTurn)).or_insert_with(
                     || {
@@ -515,7 +513,7 @@ impl<'e> CodeBuilder<'e> {
     }
 
     fn number(&self, number: &Number) -> EvalOp {
-        let converted = history::has_flat_costs(self.version).then(|| literal::short_value(number)).flatten();
+        let converted = (self.choices.costs == Costs::Flat).then(|| literal::short_value(number)).flatten();
         match converted.map(StackValue::from) {
             Some(StackValue::Word(word)) => EvalOp::Word(word),
             Some(value) => EvalOp::Literal(Box::new(value)),

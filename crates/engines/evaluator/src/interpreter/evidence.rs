@@ -42,7 +42,7 @@
 
 mod history;
 
-use job::{answers::Version, expressions::Checksum};
+use job::expressions::Checksum;
 use rug::{Integer, Rational, integer::Order};
 use wire::digest::{Digest, Domain, Hasher};
 
@@ -52,6 +52,7 @@ use arithmetic::residues::Modulus;
 use crate::{
     budget::work::{EvalStop, bits, linear_units},
     checksum::FoldedChecksum,
+    choices::{ChecksumKind, Choices},
     number_theory::prime::Primality,
     reals::enclosed::PRECISION_BITS_FIRST,
     values::{
@@ -85,13 +86,13 @@ pub(crate) enum Evidence {
 
 impl Evidence {
     /// Returns the evidence of a scan that has absorbed the variables of `point`.
-    pub(crate) fn of_point(version: Version, point: &[i128], has_gate: bool) -> Self {
-        let mut evidence = if has_gate && version.has_searches() {
-            Self::BeforeGate { checksum: FoldedChecksum::default(), is_small: false }
-        } else if version.has_scans() {
-            Self::Folded(FoldedChecksum::default())
-        } else {
-            Self::Mixed(MixedEvidence::default())
+    pub(crate) fn of_point(choices: &Choices, point: &[i128], has_gate: bool) -> Self {
+        let mut evidence = match choices.checksum {
+            ChecksumKind::Folded if has_gate && choices.uses_gate => {
+                Self::BeforeGate { checksum: FoldedChecksum::default(), is_small: false }
+            }
+            ChecksumKind::Folded => Self::Folded(FoldedChecksum::default()),
+            ChecksumKind::Mixed => Self::Mixed(MixedEvidence::default()),
         };
         for value in point {
             evidence.word(value.cast_unsigned());

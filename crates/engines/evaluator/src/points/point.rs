@@ -173,7 +173,7 @@ impl<'s> PointEvaluator<'s> {
     fn compiled(scan: &'s Scan, rules: PointRules<'s>, tables: TaskTables<'s>) -> (Self, Vec<CodeAddress>) {
         let headers = scan.headers();
         let tables = ScanTables::new(scan, tables);
-        let mut builder = CodeBuilder::new(rules.answers.choices.version, &headers).with_reads(&tables.reads);
+        let mut builder = CodeBuilder::new(rules.answers.choices, &headers).with_reads(&tables.reads);
         let constants: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let variables = (constants.len()..).zip(&scan.header.variables);
@@ -363,7 +363,7 @@ impl<'s> PointEvaluator<'s> {
     #[inline]
     fn attempting_evaluator(&self, attempt: &PointAttempt<'_>) -> Evaluator<'_> {
         let has_gate = self.has_gate && attempt.untested != Untested::Nothing;
-        let evidence = Evidence::of_point(self.rules.answers.choices.version, attempt.point, has_gate);
+        let evidence = Evidence::of_point(self.rules.answers.choices, attempt.point, has_gate);
         let mut evaluator = self.evaluator(attempt.point, attempt.units, evidence);
         evaluator.carry(self.constants.len() + attempt.point.len(), attempt.carried);
         evaluator.trust_probable_primes(attempt.trusts_probable_primes);

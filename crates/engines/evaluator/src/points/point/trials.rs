@@ -79,7 +79,7 @@ impl PointEvaluator<'_> {
         units: u64,
     ) -> Result<PointTrial, Cancelled> {
         self.trial_with(
-            Evidence::of_point(self.rules.answers.choices.version, point, self.has_gate),
+            Evidence::of_point(self.rules.answers.choices, point, self.has_gate),
             point,
             carried,
             units,
