@@ -81,7 +81,10 @@ use job::expressions::{Answer, AnswerNote, KnownScan, RefusalKind, Uncertainty, 
 use wire::limits::WORK_UNITS_MAX;
 
 use crate::{
-    budget::work::{EvalStop, WorkBudget, malformed, refuse},
+    budget::{
+        history::{canonical_refusal, parse_refusal},
+        work::{EvalStop, WorkBudget, malformed, refuse},
+    },
     interpreter::{
         code::{CodeBuilder, EvalCode},
         evaluator::Evaluator,
@@ -90,7 +93,7 @@ use crate::{
         variables::Variables,
     },
     points::planning::BoxPlanner,
-    values::{history, term::Arithmetic, truth::Truth},
+    values::{term::Arithmetic, truth::Truth},
 };
 
 pub use self::integers::IntegerAnswers;
@@ -136,14 +139,14 @@ pub fn answer_knowing(
         parse_in(text, rules.choices.dialect()).map(|statement| line.answer(&statement))
     };
     let outcome = outcome
-        .unwrap_or_else(|error| Ok(Answer::Refused(history::parse_refusal(rules.choices.version, &error))));
+        .unwrap_or_else(|error| Ok(Answer::Refused(parse_refusal(rules.choices.refusal_form, &error))));
     match outcome {
         Ok(Answer::Refused(refusal)) => {
-            Ok(Answer::Refused(history::canonical_refusal(rules.choices.version, refusal)))
+            Ok(Answer::Refused(canonical_refusal(rules.choices.refusal_form, refusal)))
         }
         Ok(answer) => Ok(answer),
         Err(EvalStop::Refused(refusal)) => {
-            Ok(Answer::Refused(history::canonical_refusal(rules.choices.version, *refusal)))
+            Ok(Answer::Refused(canonical_refusal(rules.choices.refusal_form, *refusal)))
         }
         Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
     }

@@ -25,6 +25,7 @@ pub(crate) use self::{
 };
 use crate::{
     budget::{
+        history::canonical_refusal,
         rules::AnswerRules,
         work::{EvalStop, WorkBudget, malformed, refuse},
     },
@@ -41,7 +42,7 @@ use crate::{
     values::{
         closed::ClosedValue,
         fixed::FixedValue,
-        history::{canonical_refusal, has_flat_costs},
+        history::has_flat_costs,
         quick::{QuickTerm, WordFraction},
         term::Arithmetic,
         truth::{Truth, unsettled_first},
@@ -297,7 +298,7 @@ impl<'s> PointEvaluator<'s> {
             Err(EvalStop::Refused(_)) if self.is_free(point) => attempt(u64::MAX, false)?,
             Err(EvalStop::Refused(refusal)) => {
                 return Err(EvalStop::Refused(Box::new(canonical_refusal(
-                    self.rules.answers.choices.version,
+                    self.rules.answers.choices.refusal_form,
                     *refusal,
                 ))));
             }

@@ -12,12 +12,11 @@ use super::{
     scanner::{BlockScanner, ScanTuning},
 };
 use crate::{
-    budget::{rules::AnswerRules, work::EvalStop},
+    budget::{history, rules::AnswerRules, work::EvalStop},
     choices::Choices,
     comparison::ComparedEvaluator,
     interpreter::evidence::range_checksum,
     points::point::PointRules,
-    values::history,
 };
 
 /// Answers with the first value at which the body is false or refused, or else the first at which it is unsettled. An
@@ -36,7 +35,7 @@ pub fn answer_range<A: Accelerator>(
         Err(error) => {
             return Ok(RangeAnswer::Refused {
                 value: first,
-                refusal: history::parse_refusal(answers, error),
+                refusal: history::parse_refusal(Choices::of(answers).refusal_form, error),
             });
         }
     };
@@ -77,7 +76,7 @@ fn range_answer(part: ScanPart, rules: AnswerRules) -> RangeAnswer {
         }
         (Some(BlockEnd::Refused(point, refusal)), _) => RangeAnswer::Refused {
             value: point[0],
-            refusal: history::canonical_refusal(rules.choices.version, refusal),
+            refusal: history::canonical_refusal(rules.choices.refusal_form, refusal),
         },
         (None, Some(unsettled)) => {
             let value = unsettled.first[0];

@@ -6,7 +6,6 @@
 //! | fewer primes are proven, and the others are refused | [`primality_test`] |
 //! | sides that agree to the compared digits are not examined further | [`stops_at_agreement`] |
 //! | a value that must be an integer gets no extra precision | [`settled_bits_max`] |
-//! | refusals are text | [`canonical_refusal`], [`parse_refusal`] |
 //!
 //! | in the versions 1 to 3 | function |
 //! |---|---|
@@ -30,10 +29,9 @@
 //! | a product or a quotient of a long integer and a word costs as much as one of two long integers | [`has_linear_word_products`] |
 
 use analysis::Methods;
-use expression::ParseError;
 use job::{
     answers::Version,
-    expressions::{Coverage, Message, Refusal, RefusalKind, Words},
+    expressions::{Coverage, Message, RefusalKind, Words},
 };
 use rug::{Complete, Integer, Rational, integer::IsPrime};
 use wire::limits::EXACT_HELD_BITS_MAX;
@@ -85,16 +83,6 @@ pub(crate) fn recorded_coverage(version: Version, coverage: Coverage) -> Coverag
 /// Returns the highest precision at which `version` rounds a value to an integer, unless that is the current one.
 pub(super) fn settled_bits_max(version: Version, precision_bits_max: u32) -> Option<u32> {
     version.is_first().then_some(precision_bits_max)
-}
-
-/// Returns a refusal in the form that workers vote on in `version`.
-pub(crate) fn canonical_refusal(version: Version, refusal: Refusal) -> Refusal {
-    if version.is_first() { refusal.rendered() } else { refusal }
-}
-
-/// Returns the refusal of `version` for a text that does not parse.
-pub(crate) fn parse_refusal(version: Version, error: &ParseError) -> Refusal {
-    Refusal::from_parse_error(error, version.is_first())
 }
 
 /// Returns whether `version` has the costs of [`crate::words`], and the shortcuts that go with them.
