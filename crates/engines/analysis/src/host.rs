@@ -115,7 +115,7 @@ pub trait Host {
     fn note_stop(&mut self, _place: Message) {}
 
     fn methods(&self) -> Methods {
-        Methods::Newest
+        Methods::default()
     }
 }
 

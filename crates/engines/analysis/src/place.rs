@@ -106,7 +106,7 @@ impl Places {
         } else if point.numer().significant_bits() <= 64 && point.denom().significant_bits() <= 20 {
             return Ok(Message::shown(point));
         }
-        Ok(rounded(&value, host.methods().are_newest()))
+        Ok(rounded(&value, host.methods().refines_places))
     }
 }
 

@@ -145,7 +145,7 @@ impl Series {
     ) -> Result<Option<TailWay>> {
         let is_final =
             failure.is_some_and(|failure| matches!(failure, Failure::Stopped) || diverges(failure));
-        if is_final || !host.methods().are_newest() {
+        if is_final || !host.methods().bounds_slow_tails {
             return Ok(None);
         }
         let terms =

@@ -172,18 +172,24 @@ impl Symbolic {
         Self::atom(Atom::Call(op.clone(), arguments.iter().copied().cloned().collect())).if_short()
     }
 
-    /// Like [`Self::apply`], with the rules that version 8 lacks.
+    /// Like [`Self::apply`], and also writes zeta at small even integers by powers of pi.
     pub(crate) fn apply_with(methods: Methods, op: &Op, operands: &[&Self]) -> Option<Self> {
-        /// zeta(s) is pi^s over the second number.
+        match op {
+            Op::Special(Special::Zeta) if methods.knows_special_values => Self::zeta(operands),
+            _ => Self::apply(op, operands),
+        }
+    }
+
+    fn zeta(operands: &[&Self]) -> Option<Self> {
+        /// Pairs (s, d) with zeta(s) = pi^s / d.
         const EVEN_ZETAS: [(i32, u32); 4] = [(2, 6), (4, 90), (6, 945), (8, 9450)];
-        if let (Op::Special(Special::Zeta), [s, a]) = (op, operands)
-            && methods.are_newest()
+        if let [s, a] = operands
             && **a == Self::of(1)
             && let Some((order, divisor)) = EVEN_ZETAS.into_iter().find(|(order, _)| **s == Self::of(*order))
         {
             return Self::pi().integer_power(order)?.product(&Self::of((1, divisor)));
         }
-        Self::apply(op, operands)
+        Self::apply(&Op::Special(Special::Zeta), operands)
     }
 
     /// Applies an operation that has operands.
@@ -204,9 +210,7 @@ impl Symbolic {
                 Some(Self::apply(op, &[&x.negated()])?.negated())
             }
             (Op::Special(Special::Gamma), [x]) => x.rational().and_then(gamma),
-            (Op::Special(Special::Polylog), [_, z]) if **z == Self::of(1) => {
-                Self::apply_with(Methods::Newest, &Op::Special(Special::Zeta), operands)
-            }
+            (Op::Special(Special::Polylog), [_, z]) if **z == Self::of(1) => Self::zeta(operands),
             (Op::Special(Special::Polylog), [s, z])
                 if **z == Self::of(-1) && s.rational().is_some_and(|s| *s > 1) =>
             {

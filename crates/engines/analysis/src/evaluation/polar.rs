@@ -81,7 +81,7 @@ impl Polars {
                 turn: upper(&first.turn * exponent.unsigned_abs()),
             },
             Op::Sqrt => Polar { modulus: first.modulus.sqrt().ok()?, turn: upper(&first.turn / 2) },
-            Op::Special(Special::Gamma) if self.methods.are_newest() => {
+            Op::Special(Special::Gamma) if self.methods.has_gamma_shortcuts => {
                 Polar::of_exp(&rough_logarithm(value(0)?)?)
             }
             Op::Exp => Polar::of_exp(value(0)?),

@@ -118,7 +118,7 @@ impl Expander<'_> {
     /// Returns how many of these sorted terms to keep at most. Each of many leading waves needs its own series.
     fn kept_max(&self, terms: &[(Scale, Constant)]) -> usize {
         const WAVE_TERMS_MAX: usize = 1 << 14;
-        if terms.len() <= self.terms_max() || !self.host.methods().are_newest() {
+        if terms.len() <= self.terms_max() || !self.host.methods().resolves_periodic_terms {
             return self.terms_max();
         }
         let least = self.scales.weight(terms[0].0) - WEIGHT_SLACK;
@@ -145,9 +145,9 @@ impl Expander<'_> {
             let light = self.as_rest(&term)?;
             self.add_rest(&mut rest, light)?;
         }
-        let is_newest = self.host.methods().are_newest();
+        let keeps_leading_forms = self.host.methods().resolves_periodic_terms;
         for (number, (scale, term)) in (0..).zip(&mut terms) {
-            let is_leading = is_newest && first - self.scales.weight(*scale) < WEIGHT_SLACK;
+            let is_leading = keeps_leading_forms && first - self.scales.weight(*scale) < WEIGHT_SLACK;
             if (number > 2 * EXACT_TERMS && !is_leading)
                 || first - self.scales.weight(*scale) > self.depth(EXACT_TERMS)
             {

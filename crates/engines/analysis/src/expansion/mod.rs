@@ -11,6 +11,7 @@ mod confluent;
 mod division;
 mod elliptic;
 mod functions;
+mod history;
 mod hypergeometric;
 mod integers;
 mod periodic;
@@ -233,7 +234,7 @@ impl<'h> Expander<'h> {
             }
             Op::Select => self.select(u, operand(1), operand(2)),
             Op::Special(Special::Polylog) => self.polylog(u, operand(1)?, node.is_real),
-            Op::Special(Special::Hypergeometric(upper)) if self.host.methods().are_newest() => {
+            Op::Special(Special::Hypergeometric(upper)) if self.host.methods().continues_hypergeometric => {
                 self.hypergeometric(*upper, &operands()?, node.is_real)
             }
             Op::Special(Special::Binomial)
@@ -243,7 +244,7 @@ impl<'h> Expander<'h> {
             }
             Op::Special(Special::Binomial) => self.general_binomial(u, operand(1)?, is_integer(1)),
             Op::Special(special @ (Special::EllipticK | Special::EllipticE))
-                if self.host.methods().are_newest() =>
+                if self.host.methods().refines_special_expansions =>
             {
                 self.complete_elliptic(*special, u)
             }

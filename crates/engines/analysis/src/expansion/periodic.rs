@@ -30,7 +30,7 @@ fn period(u: &Expansion, modulus: &Integer) -> Option<Integer> {
 
 impl Expander<'_> {
     fn knows_periods(&self) -> bool {
-        self.scales.is_discrete && self.host.methods().are_newest()
+        self.scales.is_discrete && self.host.methods().resolves_periodic_terms
     }
 
     fn note_period(&mut self, period: &Integer) {

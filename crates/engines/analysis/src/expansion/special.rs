@@ -13,7 +13,7 @@ use std::cmp::Ordering;
 use job::expressions::Words;
 use rug::Rational;
 
-use super::{Expander, Expansion, scale::Scale};
+use super::{Expander, Expansion, history, scale::Scale};
 use crate::{
     bernoulli::even_bernoulli,
     constant::Constant,
@@ -29,19 +29,19 @@ const STEPS_MAX: i32 = 64;
 
 impl Expander<'_> {
     pub(super) fn special(&mut self, special: Special, arguments: &[&Expansion]) -> Result<Expansion> {
-        let is_newest = self.host.methods().are_newest();
+        let is_refined = self.host.methods().refines_special_expansions;
         match (special, arguments) {
             (Special::Gamma, [u]) => self.gamma(u),
             (Special::Digamma, [u]) => self.digamma(u),
             (Special::LogGamma, [u]) => self.log_gamma(u),
-            (Special::Theta(_) | Special::Eta, _) if is_newest => self.theta(special, arguments),
-            (Special::Zeta, [s, a]) if is_newest && matches!(self.limit(a)?, Some(..=0)) => {
+            (Special::Theta(_) | Special::Eta, _) if is_refined => self.theta(special, arguments),
+            (Special::Zeta, [s, a]) if is_refined && matches!(self.limit(a)?, Some(..=0)) => {
                 let first = self.power(a, &s.negated(), s.is_real && a.is_real)?;
                 let next = self.plus(a, 1)?;
                 let others = self.special(special, &[s, &next])?;
                 self.sum(&first, &others)
             }
-            (Special::Zeta, [s, _]) if is_newest && self.limit(s)? == Some(1) => {
+            (Special::Zeta, [s, _]) if is_refined && self.limit(s)? == Some(1) => {
                 let entire = self.regular(Special::ZetaWithoutPole, arguments)?;
                 let distance = self.plus(s, -1)?;
                 self.quotient(&entire, &distance)
@@ -60,14 +60,7 @@ impl Expander<'_> {
             }
             (Special::Confluent(function), _) => self.confluent(function, arguments),
             (Special::Sinc, [u]) => self.sinc(u),
-            (Special::BesselSeries, [order, x])
-                if self.trend(order)?.max(self.trend(x)?) == Ordering::Greater =>
-            {
-                self.features.oscillates = true;
-                let twice = self.times(order, 2)?;
-                self.check_at_least(&twice, -1)?;
-                Ok(self.between(-1, 1))
-            }
+            (Special::BesselSeries, [order, x]) => self.bessel_series(order, x),
             _ => self.regular(special, arguments),
         }
     }
@@ -93,9 +86,10 @@ impl Expander<'_> {
         }
     }
 
-    /// Returns whether `u` tends to infinity off the real axis, with |arg(u)| <= 2 pi / 3. Version 8 has no rule for that.
+    /// Returns whether `u` tends to infinity off the real axis, with |arg(u)| <= 2 pi / 3.
     fn is_steep(&mut self, u: &Expansion) -> Result<bool> {
-        if u.is_real || !self.host.methods().are_newest() || self.trend(u)? != Ordering::Greater {
+        if u.is_real || !self.host.methods().refines_special_expansions || self.trend(u)? != Ordering::Greater
+        {
             return Ok(false);
         }
         let direction = self.envelope(u)?.range;
@@ -245,8 +239,9 @@ impl Expander<'_> {
     }
 
     fn zeta_of_large_shift(&mut self, s: &Expansion, a: &Expansion) -> Result<Expansion> {
-        // The series has at least three terms.
-        let least = if self.host.methods().are_newest() { -6 } else { 1 };
+        // The series has at least three terms, so its remainder has an integral for any order above -6.
+        let least =
+            if self.host.methods().refines_special_expansions { -6 } else { history::ZETA_ORDER_BOUND };
         let order = self
             .split_constant(s)
             .0
@@ -341,7 +336,7 @@ impl Expander<'_> {
         let count = self.series_length(offset)?;
         let mut coefficients = vec![self.special_constant(special, centres)?];
         // On a cut, the value is real only for single parameters.
-        let is_on_cut = self.host.methods().are_newest()
+        let is_on_cut = self.host.methods().refines_special_expansions
             && centres[place + 1..].last().is_some_and(|z| match special {
                 Special::Polylog => z.value.re.high > 1,
                 Special::Hypergeometric(above) => 2 * above == centres.len() && z.value.re.high > 1,
@@ -350,7 +345,7 @@ impl Expander<'_> {
             });
         let is_real = !is_on_cut && centres.iter().chain(&coefficients).all(|centre| centre.value.is_real());
         self.charge(6 * (count as usize).pow(2))?;
-        let is_mirrored = is_real && self.host.methods().are_newest();
+        let is_mirrored = is_real && self.host.methods().refines_special_expansions;
         let mut value_at = |change: &Complex| {
             let mut arguments: Vec<_> =
                 centres.iter().map(|centre| centre.value.with_bits(change.bits())).collect();

@@ -9,14 +9,14 @@ const DEPTH_MAX: u32 = 8;
 impl Builder {
     /// Returns whether the binomial of these terms may be one of other numbers than integers.
     pub(super) fn is_general_binomial(&self, arguments: &[Term]) -> bool {
-        self.methods.are_newest() && arguments.iter().any(|term| !self.nodes[term.0].is_integer)
+        self.methods.takes_general_arguments && arguments.iter().any(|term| !self.nodes[term.0].is_integer)
     }
 
     /// Returns the absolute value of a complex product, if gamma of a varying term is among its factors. The phase of gamma
     /// turns fast, so rectangles around its real and imaginary parts would soon hold zero.
     pub(super) fn abs_of_gammas(&mut self, term: Term, depth: u32) -> Option<Term> {
         let node = &self.nodes[term.0];
-        if !self.methods.are_newest() || node.is_real || !node.varies || depth > DEPTH_MAX {
+        if !self.methods.has_gamma_shortcuts || node.is_real || !node.varies || depth > DEPTH_MAX {
             return None;
         }
         self.steps += 1;

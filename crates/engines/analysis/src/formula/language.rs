@@ -7,6 +7,7 @@ use rug::Rational;
 
 use super::{Builder, Op, Term};
 use crate::{
+    choices::BesselMethod,
     host::{Result, refused},
     special::{Special, confluent::Kind},
 };
@@ -97,7 +98,7 @@ impl Builder {
                 self.divide(sin, cos)
             }
             F::Asin => self.asin(x),
-            F::Acos if x == one && self.methods.are_newest() => self.exact(0),
+            F::Acos if x == one && self.methods.knows_special_values => self.exact(0),
             F::Acos => {
                 let pi = self.constant(NamedConstant::Pi);
                 let right_angle = self.divide(pi, two);
@@ -139,8 +140,13 @@ impl Builder {
                 let index = index.ok_or_else(|| refused(RefusalKind::Undefined, Words::ThetaIndex))?;
                 self.special(Special::Theta(index), &arguments[1..])
             }
-            F::Erf if self.methods.are_newest() && !self.is_real(x) => self.confluent(Kind::Erf, arguments),
-            F::BesselJ if self.methods.are_newest() => self.confluent(Kind::BesselJ, arguments),
+            F::Erf if self.methods.takes_general_arguments && !self.is_real(x) => {
+                self.confluent(Kind::Erf, arguments)
+            }
+            F::BesselJ if self.methods.bessel == BesselMethod::Series => {
+                self.bessel_by_series(x, arguments[1])?
+            }
+            F::BesselJ => self.confluent(Kind::BesselJ, arguments),
             F::Library(function) => self.library_call(function.row(), arguments)?,
             _ => self.real_call(function, arguments)?,
         })
@@ -166,7 +172,6 @@ impl Builder {
             F::CarlsonRf => self.special(Special::CarlsonRf, arguments),
             F::CarlsonRd => self.special(Special::CarlsonRj, &[arguments, &arguments[2..]].concat()),
             F::CarlsonRj => self.special(Special::CarlsonRj, arguments),
-            F::BesselJ => self.bessel(x, arguments[1]),
             F::Agm | F::Li => {
                 return Err(refused(RefusalKind::Type, Words::VariableArgument.of([function.name().into()])));
             }
@@ -174,7 +179,7 @@ impl Builder {
         })
     }
 
-    fn check_real(&self, name: &str, terms: &[Term]) -> Result<()> {
+    pub(super) fn check_real(&self, name: &str, terms: &[Term]) -> Result<()> {
         if terms.iter().all(|term| self.is_real(*term)) {
             return Ok(());
         }
@@ -294,20 +299,5 @@ impl Builder {
         let [zero, minus_one] = [0, -1].map(|number| self.exact(number));
         let turns = self.apply(Op::Min, &[order, zero]);
         Some((self.power(minus_one, turns), self.abs(order)))
-    }
-
-    /// Writes J as version 8 of answers does.
-    fn bessel(&mut self, order: Term, x: Term) -> Term {
-        let one = self.exact(1);
-        let (sign, order) = self.reflected_order(order).unwrap_or((one, order));
-        let two = self.exact(2);
-        let half = self.divide(x, two);
-        let power = self.power(half, order);
-        let next = self.add(order, one);
-        let gamma = self.special(Special::Gamma, &[next]);
-        let coefficient = self.divide(sign, gamma);
-        let first_term = self.multiply(coefficient, power);
-        let series = self.special(Special::BesselSeries, &[order, x]);
-        self.multiply(first_term, series)
     }
 }

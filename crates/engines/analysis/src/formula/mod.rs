@@ -7,6 +7,7 @@ mod builder;
 mod closed_forms;
 mod factors;
 mod gamma;
+mod history;
 mod language;
 mod library;
 

@@ -80,19 +80,19 @@ impl Integral {
 
     /// Aims at an error of 2^-`bits` times the integral of the integrand's size.
     pub(crate) fn enclose(&self, host: &mut dyn Host, bits: u32) -> Result<Complex> {
-        // The user's variable at 0 and 1. No work will be left to compute it where the work stops.
-        let mut marks = [0, 1].map(|mark| Interval::of(whole_words(bits), mark));
+        // The user's variable at 0 and at 1 gives the place of a stop. After a stop, no work is left to compute it.
+        let [mut origin, mut unit] = [0, 1].map(|x| Interval::of(whole_words(bits), x));
         if let Some(position) = &self.places.position {
             let mut position = Evaluation::new(host, position)?;
-            for mark in marks.iter_mut().take(if host.methods().are_newest() { 2 } else { 1 }) {
-                *mark = position.at(host, mark.clone())?.re.clone();
+            origin = position.at(host, origin)?.re.clone();
+            if host.methods().refines_places {
+                unit = position.at(host, unit)?.re.clone();
             }
         }
         let mut run = self.start(host, bits)?;
         run.wide_units = run.host.wide_units();
         let result = run.enclose(self);
         if let Err(Failure::Stopped) = result {
-            let [origin, unit] = marks;
             match &run.latest.point {
                 Some(point) => {
                     let share = Interval::of_rational(origin.bits(), point);
@@ -240,7 +240,8 @@ impl Run<'_> {
         let distance = builder.apply(Op::Exp, &[exponent]);
         let position = if end.sign < 0 { builder.negate(distance) } else { distance };
         let value = builder.insert(self.body.formula, position);
-        let mut factors = if self.host.methods().are_newest() { builder.factors(value) } else { Vec::new() };
+        let mut factors =
+            if self.host.methods().bounds_slow_tails { builder.factors(value) } else { Vec::new() };
         let cancelled =
             factors.iter().position(|factor| *factor == Factor { term: distance, is_divisor: true });
         let body = if let Some(place) = cancelled {

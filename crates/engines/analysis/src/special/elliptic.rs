@@ -1,4 +1,4 @@
-//! Encloses Carlson's symmetric integrals RF and RJ. Version 8 of answers takes K and E from them (DLMF 19.25.1).
+//! Encloses Carlson's symmetric integrals RF and RJ.
 //!
 //! The duplication theorem brings the arguments together (Carlson, "Numerical computation of real or complex elliptic
 //! integrals", 1995). It holds for arguments with positive real parts, and one of the first three may be zero.
@@ -22,16 +22,6 @@ use crate::{
 
 /// The duplication ends when the series needs about so many terms.
 const SERIES_TERMS: u32 = 14;
-
-pub(super) fn first_kind(host: &mut dyn Host, m: &Complex) -> Result<Complex> {
-    carlson(host, &[Complex::of(m.bits(), 0), (-m).plus(1), Complex::of(m.bits(), 1)])
-}
-
-pub(super) fn second_kind(host: &mut dyn Host, m: &Complex) -> Result<Complex> {
-    let one = Complex::of(m.bits(), 1);
-    let rd = carlson(host, &[Complex::of(m.bits(), 0), (-m).plus(1), one.clone(), one])?;
-    Ok(first_kind(host, m)? - (rd * m).over(3))
-}
 
 /// Returns RF of three arguments, or RJ of four.
 pub(super) fn carlson(host: &mut dyn Host, arguments: &[Complex]) -> Result<Complex> {

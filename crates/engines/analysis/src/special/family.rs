@@ -29,7 +29,7 @@ impl Family {
                 Method::Polylog { function: Box::new(Polylog::new(guarded(s))), has_cut: Polylog::has_cut(s) }
             }
             (Special::Hypergeometric(upper), _)
-                if host.methods().are_newest() && 2 * upper == parameters.len() + 1 =>
+                if host.methods().continues_hypergeometric && 2 * upper == parameters.len() + 1 =>
             {
                 let mut above: Vec<_> = parameters.iter().map(guarded).collect();
                 let below = above.split_off(upper);

@@ -25,7 +25,7 @@ pub(super) fn gamma(host: &mut dyn Host, z: &Complex) -> Result<Complex> {
     if let Some(value) = of_host(host, Function::Gamma, z)? {
         return Ok(value);
     }
-    if host.methods().are_newest() {
+    if host.methods().has_gamma_shortcuts {
         if is_number(z) {
             return of_number(host, z);
         }
@@ -159,7 +159,7 @@ pub(super) fn digamma(host: &mut dyn Host, z: &Complex) -> Result<Complex> {
         let angle = z.scaled(&pi);
         return Ok(digamma(host, &(-z).plus(1))? - angle.cos().quotient(&angle.sin())?.scaled(&pi));
     }
-    if host.methods().are_newest() && is_number(z) {
+    if host.methods().has_gamma_shortcuts && is_number(z) {
         return digamma_of_number(host, z);
     }
     let shift = shift(host, z)?;
@@ -196,7 +196,7 @@ fn of_host(host: &mut dyn Host, function: Function, z: &Complex) -> Result<Optio
     const OWN_BITS_MAX: u32 = 4096;
     if !z.is_real()
         || z.is_wide()
-        || (host.methods().are_newest() && z.bits() <= OWN_BITS_MAX && z.size() < OWN_BITS_MAX)
+        || (host.methods().has_gamma_shortcuts && z.bits() <= OWN_BITS_MAX && z.size() < OWN_BITS_MAX)
     {
         return Ok(None);
     }

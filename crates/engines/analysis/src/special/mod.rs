@@ -4,19 +4,18 @@
 //! The quadrature relies on this. Each function charges for its own loops.
 
 mod atlas;
-mod bessel;
 mod binomial;
 mod complete_elliptic;
 pub(crate) mod confluent;
 mod elliptic;
 mod family;
 mod gamma;
+mod history;
 mod hypergeometric;
 mod modular;
 mod polylog;
 mod sinc;
 mod stirling;
-mod theta;
 mod unit_argument;
 mod zeta;
 
@@ -33,6 +32,7 @@ pub(crate) use self::{
     polylog::{Centre, Polylog},
 };
 use crate::{
+    choices::{EllipticMethod, ThetaMethod},
     host::{Host, Result, product_units, unclear, undefined},
     numbers::{BOUND_BITS, Complex, Interval, bits_above, upper},
 };
@@ -62,7 +62,7 @@ pub(crate) enum Special {
     Eta,
     /// Takes so many upper parameters, then the lower ones, and then the argument.
     Hypergeometric(usize),
-    /// gamma(order + 1) (x/2)^-order J(order, x), which is entire in x. Only version 8 of answers uses it.
+    /// gamma(order + 1) (x/2)^-order J(order, x), which is entire in x. Only `history` builds it.
     BesselSeries,
     Confluent(confluent::Confluent),
     Sinc,
@@ -89,6 +89,7 @@ impl Special {
         let is_real = arguments.iter().all(|argument| argument.is_real());
         let arguments: Vec<_> =
             arguments.iter().map(|argument| argument.with_bits(bits + GUARD_BITS)).collect();
+        let methods = host.methods();
         let value = match (self, &arguments[..]) {
             (Self::Gamma, [z]) => gamma::gamma(host, z),
             (Self::Digamma, [z]) => gamma::digamma(host, z),
@@ -96,23 +97,24 @@ impl Special {
             (Self::ZetaWithoutPole, [s, a]) => zeta::without_pole(host, s, a),
             (Self::LogGamma, [z]) => gamma::logarithm(host, z),
             (Self::Binomial, [n, k]) => binomial::binomial(host, n, k),
-            (Self::EllipticK, [m]) if host.methods().are_newest() => complete(host, EllipticKind::First, m),
-            (Self::EllipticE, [m]) if host.methods().are_newest() => complete(host, EllipticKind::Second, m),
-            (Self::EllipticK, [m]) => elliptic::first_kind(host, m),
-            (Self::EllipticE, [m]) => elliptic::second_kind(host, m),
-            (Self::CarlsonRf | Self::CarlsonRj, all) => elliptic::carlson(host, all),
-            (Self::Theta(_), [z, tau]) if host.methods().are_newest() => modular::theta(host, self, z, tau),
-            (Self::Eta, [tau]) if host.methods().are_newest() => {
-                modular::theta(host, self, &Complex::of(bits, 0), tau)
+            (Self::EllipticK | Self::EllipticE, [m]) if methods.elliptic == EllipticMethod::Carlson => {
+                history::elliptic::complete(host, self, m)
             }
-            (Self::Theta(index), [z, tau]) => theta::jacobi(host, index, z, tau),
-            (Self::Eta, [tau]) => theta::eta(host, tau),
+            (Self::EllipticK, [m]) => complete(host, EllipticKind::First, m),
+            (Self::EllipticE, [m]) => complete(host, EllipticKind::Second, m),
+            (Self::CarlsonRf | Self::CarlsonRj, all) => elliptic::carlson(host, all),
+            (Self::Theta(index), [z, tau]) if methods.theta == ThetaMethod::Series => {
+                history::theta::jacobi(host, index, z, tau)
+            }
+            (Self::Eta, [tau]) if methods.theta == ThetaMethod::Series => history::theta::eta(host, tau),
+            (Self::Theta(_), [z, tau]) => modular::theta(host, self, z, tau),
+            (Self::Eta, [tau]) => modular::theta(host, self, &Complex::of(bits, 0), tau),
             (Self::Hypergeometric(upper), [parameters @ .., z]) => {
                 hypergeometric::series(host, &parameters[..upper], &parameters[upper..], z)
             }
             (Self::Confluent(function), all) => return Ok(function.enclose(host, all)?.with_bits(bits)),
             (Self::Sinc, [z]) => sinc::sinc(host, z),
-            (Self::BesselSeries, [order, x]) => bessel::bessel(host, order, x),
+            (Self::BesselSeries, [order, x]) => history::bessel::bessel(host, order, x),
             _ => Err(undefined(Words::Malformed)),
         }?;
         Ok(value.real_if(is_real).with_bits(bits))

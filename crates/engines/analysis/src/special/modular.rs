@@ -11,9 +11,9 @@
 use job::expressions::Words;
 use rug::Rational;
 
-use super::{Special, cost_factor, theta::check_height};
+use super::{Special, cost_factor};
 use crate::{
-    host::{Host, Result, unclear},
+    host::{Host, Result, unclear, undefined},
     numbers::{BOUND_BITS, Complex, Interval, bits_above, upper},
 };
 
@@ -54,6 +54,18 @@ fn turned(x: &Complex) -> Complex {
         Some(quarters) => (0..quarters.mod_u(4)).fold(exponent.re.exp().into(), |value, _| value.times_i()),
         None => exponent.exp(),
     }
+}
+
+pub(super) fn check_height(tau: &Complex) -> Result<()> {
+    let height = tau.imaginary_part();
+    if height.low <= 0 {
+        return Err(if height.high <= 0 {
+            undefined(Words::LowerHalfPlane)
+        } else {
+            unclear(Words::NearDomainEdge)
+        });
+    }
+    Ok(())
 }
 
 pub(super) fn theta(host: &mut dyn Host, special: Special, z: &Complex, tau: &Complex) -> Result<Complex> {

@@ -54,7 +54,7 @@ fn head(host: &mut dyn Host, s: &Complex, a: &Complex) -> Result<Head> {
     let wanted = if is_wide { 24 } else { bits };
     // A large real part makes the terms fall by itself.
     let reach = s.imaginary_part().size() / 2_u32 + upper(-&s.re.low).max(&upper(0)) + wanted / 4;
-    let is_quick = host.methods().are_newest() && !is_wide;
+    let is_quick = host.methods().has_zeta_shortcuts && !is_wide;
     // The later terms are cheaper for a real w.
     let reach = if is_quick && a.is_real() && bits <= 4096 { reach * 0.7_f64 } else { reach };
     let mut terms = (reach - &a.re.low).to_u32_saturating().unwrap_or(u32::MAX);
@@ -137,7 +137,7 @@ impl Head {
         let factor = cost_factor([s, w]);
         let mut sum = &self.sum + integral + power.over(2);
         let tolerance = sum.size() >> wanted;
-        if host.methods().are_newest() && w.is_real() && wanted == bits {
+        if host.methods().has_zeta_shortcuts && w.is_real() && wanted == bits {
             return Ok(sum + self.real_corrections(host, s, &tolerance)?);
         }
 

@@ -372,7 +372,7 @@ impl Tail {
             }
             self.falls_quickly = expander.scales.quick_fall(envelope.scale).is_some();
         }
-        if expander.host.methods().are_newest() && self.features.nested_exponentials == 0 {
+        if expander.host.methods().bounds_slow_tails && self.features.nested_exponentials == 0 {
             let rates = RateRange::of(&expander.scales, &expansion);
             if self.largest_rate.is_some() || rates.is_slow(body, self.period) {
                 self.largest_rate = Some(rates.largest);

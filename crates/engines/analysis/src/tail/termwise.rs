@@ -130,11 +130,12 @@ fn bound_by_formula(expander: &mut Expander<'_>, rest: &Rest) -> Result<Option<C
 /// Returns an enclosure and s - 1.
 fn bound(expander: &mut Expander<'_>, rest: &Rest) -> Result<(Complex, Float)> {
     let scales = &mut expander.scales;
-    let rate = if rest.scale == Scale::plain(-UNIT, rest.scale.log) && expander.host.methods().are_newest() {
-        Interval::of_rational(BOUND_BITS, &fraction(-rest.scale.log - UNIT)).quotient(&scales.log)?
-    } else {
-        Interval::of(BOUND_BITS, &scales.decay(rest.scale)?).plus(-1)
-    };
+    let rate =
+        if rest.scale == Scale::plain(-UNIT, rest.scale.log) && expander.host.methods().bounds_slow_tails {
+            Interval::of_rational(BOUND_BITS, &fraction(-rest.scale.log - UNIT)).quotient(&scales.log)?
+        } else {
+            Interval::of(BOUND_BITS, &scales.decay(rest.scale)?).plus(-1)
+        };
     if rate.low <= 0 {
         return Err(unclear(Words::NoDecay));
     }

@@ -1,4 +1,4 @@
-//! Encloses the series in Bessel's function, 0F1(order + 1, -x^2 / 4). Only version 8 of answers uses it.
+//! Encloses the series in Bessel's function, 0F1(order + 1, -x^2 / 4).
 //!
 //! For a real order of at least -1/2 that is a weighted mean of cos(x t) with |t| <= 1, by Poisson's integral. So it and its derivative
 //! are at most exp(|im(x)|), although its terms reach exp(|x|).
@@ -6,13 +6,13 @@
 //! A large real x has Hankel's expansion. After more than |order| + 2 terms, the remainder of the even terms is at most the
 //! next even one, and likewise for the odd terms (DLMF 10.17(iii)).
 
-use super::{gamma::gamma, hypergeometric::series};
 use crate::{
     host::{Host, Result},
     numbers::{BOUND_BITS, Complex, Interval, upper},
+    special::{gamma::gamma, hypergeometric::series},
 };
 
-pub(super) fn bessel(host: &mut dyn Host, order: &Complex, x: &Complex) -> Result<Complex> {
+pub(in crate::special) fn bessel(host: &mut dyn Host, order: &Complex, x: &Complex) -> Result<Complex> {
     let is_large = x.least_size() > order.size().square() / 32_u32 + x.bits() / 2;
     if order.is_real() && x.is_real() && is_large && !order.is_wide() {
         return hankel(host, &order.re, &x.modulus());

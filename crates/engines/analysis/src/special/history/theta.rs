@@ -1,5 +1,5 @@
 //! Encloses Jacobi's theta functions and Dedekind's eta function by their series (for eta, by Euler's pentagonal
-//! theorem), as version 8 of answers does. Later versions use `modular`.
+//! theorem), without the transformations of `modular`.
 //!
 //! Each adds up exp(pi i m^2 tau + 2 pi i m z) over m = n + offset, perhaps with the sign (-1)^n. The logarithm of a
 //! term's size is concave in m. So once the ratio of two neighbours is r < 1, no later ratio is larger, and the rest is at
@@ -9,35 +9,29 @@ use job::expressions::Words;
 use rug::Rational;
 
 use crate::{
-    host::{Host, Result, unclear, undefined},
+    host::{Host, Result, unclear},
     numbers::{BOUND_BITS, Complex, Interval, upper},
+    special::modular::check_height,
 };
 
 /// A wide rectangle that needs more terms is better cut into smaller ones.
 const WIDE_TERMS_MAX: i64 = 200;
 
-pub(super) fn jacobi(host: &mut dyn Host, index: u8, z: &Complex, tau: &Complex) -> Result<Complex> {
+pub(in crate::special) fn jacobi(
+    host: &mut dyn Host,
+    index: u8,
+    z: &Complex,
+    tau: &Complex,
+) -> Result<Complex> {
     let offset = Rational::from((u8::from(index <= 2), 2));
     let sum = series(host, &offset, index == 1 || index == 4, z, tau)?;
     let value = if index == 1 { -sum.times_i() } else { sum };
     Ok(value.real_if(z.is_real() && tau.re.is_zero()))
 }
 
-pub(super) fn eta(host: &mut dyn Host, tau: &Complex) -> Result<Complex> {
+pub(in crate::special) fn eta(host: &mut dyn Host, tau: &Complex) -> Result<Complex> {
     let sum = series(host, &Rational::from((1, 6)), true, &Complex::of(tau.bits(), 0), &tau.times(3))?;
     Ok(sum.real_if(tau.re.is_zero()))
-}
-
-pub(super) fn check_height(tau: &Complex) -> Result<()> {
-    let height = tau.imaginary_part();
-    if height.low <= 0 {
-        return Err(if height.high <= 0 {
-            undefined(Words::LowerHalfPlane)
-        } else {
-            unclear(Words::NearDomainEdge)
-        });
-    }
-    Ok(())
 }
 
 fn series(
