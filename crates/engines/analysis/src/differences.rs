@@ -25,9 +25,9 @@ use crate::{
     numbers::{BOUND_BITS, Complex, Interval},
 };
 
-/// p.
+/// The exponent p in the bound on g.
 const GROWTH_POWER: u32 = 16;
-/// The cut lies so many terms out for each bit. About a quarter as many differences as bits then suffice.
+/// The cut lies this many terms out per bit. About a quarter as many differences as bits then suffice.
 const TERMS_PER_BIT: u32 = 8;
 /// A slower wave would need too far a cut.
 const GAIN_MAX: u32 = 128;

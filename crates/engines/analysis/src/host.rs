@@ -62,7 +62,7 @@ pub trait Host {
     /// [`Failure::Stopped`].
     fn charge(&mut self, units: u64) -> Result<()>;
 
-    /// Stops at once if so much work, which is known to follow, exceeds the budget.
+    /// Stops at once if `units` of work, which are certain to follow, exceed the budget.
     ///
     /// # Errors
     /// [`Failure::Stopped`].
@@ -104,14 +104,14 @@ pub trait Host {
         None
     }
 
-    /// Learns that the enclosure is wide, and why.
+    /// Records that the enclosure is wide, and why.
     fn note_wide(&mut self, _cause: Message) {}
 
     fn is_wide(&self) -> bool {
         false
     }
 
-    /// Learns where the work has stopped.
+    /// Records where the work has stopped.
     fn note_stop(&mut self, _place: Message) {}
 
     fn methods(&self) -> Methods {

@@ -17,7 +17,7 @@ use crate::{
     tail::{End, Tail, diverges},
 };
 
-/// So many terms cost less than another way to enclose their tail.
+/// Up to this many terms per bit, adding them one by one costs less than another method for their tail.
 const PLAIN_TERMS_PER_BIT: u32 = 64;
 const GUARD_BITS: u32 = 12;
 /// A term that cancels gets up to this many times the precision.
@@ -133,7 +133,7 @@ impl Series {
         }
     }
 
-    /// Looks for another way from the term `next` on, if a tail has failed or needs too many terms.
+    /// Tries residue classes and differences from the term `next` on, if a tail has failed or needs too many terms.
     fn other_way(
         &self,
         host: &mut dyn Host,

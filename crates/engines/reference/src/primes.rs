@@ -14,7 +14,7 @@ const COUNTED_MAX: u64 = 1 << 48;
 /// The cost of a step of Pollard's method, or of one divisor, in multiplications.
 const RHO_STEP_PRODUCTS: u64 = 50;
 const DIVISORS_MAX: usize = 1 << 22;
-/// A step from a claim passes so many numbers, or so many primes.
+/// The reference starts from the claim for an argument this far below its own: in numbers for a count, in primes for `nth`.
 const STEP_NUMBERS: u64 = 100;
 const STEP_PRIMES: u64 = 4;
 
@@ -154,7 +154,7 @@ pub(crate) fn count_up_to(work: &mut Work<'_>, x: &Integer) -> Result<u64> {
 
 /// Returns the n-th prime. Each turn jumps ahead by a guessed gap for each missing prime, unless that is too far.
 pub(crate) fn nth(work: &mut Work<'_>, n: &Integer) -> Result<Integer> {
-    /// So many primes are found one by one.
+    /// Up to this many primes are found one by one.
     const STEPPED_MAX: u64 = 64;
     require(*n > 0)?;
     let n = n.to_u64().filter(|n| *n <= COUNTED_MAX).ok_or(Stop::TooLarge)?;

@@ -131,7 +131,7 @@ impl Growths {
         }
     }
 
-    /// The node's polynomial has been added.
+    /// Returns the square of the node as a polynomial. The node's own entry must be the last of `polynomials`.
     fn square(&self, node: &Node) -> Option<Polynomial> {
         let operand = |number: usize| self.squares[node.operands[number]].as_ref();
         match (self.polynomials.last()?, &node.op) {

@@ -103,7 +103,7 @@ pub(crate) struct Accuracy {
     pub(crate) bits: u32,
 }
 
-/// What an expansion has met. This only chooses among methods.
+/// The kinds of functions that an expansion has met. They affect the choice of method, but no proof.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Features {
     /// A wave or a staircase that goes on for ever.
@@ -150,7 +150,7 @@ impl<'h> Expander<'h> {
         })
     }
 
-    /// Charges for so many products, and for what the scales have done.
+    /// Charges for `products` products, and for the work of the scales since the last charge.
     pub(crate) fn charge(&mut self, products: usize) -> Result<()> {
         self.host.charge(std::mem::take(&mut self.scales.units))?;
         self.host.charge_products(products, self.bits)

@@ -26,7 +26,7 @@ use crate::{
     tail::{End, SLOW_UNITS_MIN, Tail, diverges},
 };
 
-/// A piece that is still unbounded after so many halvings is refused.
+/// A piece that is still unbounded after this many halvings is refused.
 const UNBOUNDED_DEPTH_MAX: u32 = 520;
 /// The depths at which a piece is searched for a simple fraction.
 const GUESS_DEPTHS: [u32; 4] = [12, 32, 80, 200];

@@ -14,7 +14,7 @@ use crate::{
 };
 
 const GUARD_BITS: u32 = 10;
-/// Rounding may exceed the tolerance by so many bits before a rule is applied again.
+/// Rounding may exceed the tolerance by this many bits before a rule is applied again.
 const SLACK_BITS: u32 = 12;
 /// The ellipses to try, as tenths of the binary logarithm of their half axes' sum. The third just avoids a singularity
 /// that is one length away from the piece.
@@ -92,7 +92,7 @@ pub(super) struct Piece {
 }
 
 struct Plan {
-    /// It is not yet a usual one.
+    /// The degree that the bound needs, before it is rounded up to that of a rule.
     degree: u32,
     axes: Interval,
     /// The bound on the integrand, times half the length.

@@ -54,7 +54,7 @@ impl Interval {
         self.sines([0, 1])
     }
 
-    /// Returns the sines after so many more quarter turns.
+    /// Returns sin(x + k pi/2) for each k in `shifts`.
     fn sines<const N: usize>(&self, shifts: [u32; N]) -> [Self; N] {
         let bits = self.bits();
         let width = self.width();

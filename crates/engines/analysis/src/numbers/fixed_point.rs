@@ -15,7 +15,7 @@ const GUARD_BITS: u32 = 60;
 const ERROR_UNITS: u64 = 1 << 45;
 /// MPFR's methods win at higher precisions.
 const BITS_MAX: u32 = 4096;
-/// The series takes one long product for so many terms.
+/// The series takes one long product per block of this many terms.
 const BLOCK: u32 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -31,7 +31,7 @@ pub(super) fn at(function: MpfrFunction, x: &Float) -> Interval {
     Interval { low, high }
 }
 
-/// A number as so many steps, plus an offset of about half a step at most.
+/// A number as `count` steps, plus an offset of about half a step at most.
 pub(super) struct Reduced {
     pub(super) count: Integer,
     pub(super) offset: Float,
@@ -40,7 +40,7 @@ pub(super) struct Reduced {
 }
 
 impl Reduced {
-    /// A step is `constant` after so many `halvings`, and lies between 1/2 and 2. `x` is finite.
+    /// A step is `constant` / 2^`halvings`, and lies between 1/2 and 2. `x` is finite.
     pub(super) fn of(x: &Float, constant: Constant, halvings: u32) -> Self {
         let bits = x.prec();
         let Some(whole_bits @ 0..) = x.get_exp() else {

@@ -20,7 +20,7 @@ use crate::{
     numbers::{BOUND_BITS, Complex, Interval, bits_above, upper},
 };
 
-/// The duplication ends when the series needs about so many terms.
+/// The duplication ends when the series needs about this many terms.
 const SERIES_TERMS: u32 = 14;
 
 /// Returns RF of three arguments, or RJ of four.

@@ -16,7 +16,7 @@ use crate::{
     numbers::{BOUND_BITS, Complex, Interval, upper},
 };
 
-/// [`rough_logarithm`] takes at most so many steps to the right.
+/// [`rough_logarithm`] takes at most this many steps to the right.
 const ROUGH_STEPS_MAX: u32 = 32;
 
 pub(super) fn gamma(host: &mut dyn Host, z: &Complex) -> Result<Complex> {

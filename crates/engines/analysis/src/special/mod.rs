@@ -60,7 +60,7 @@ pub(crate) enum Special {
     /// One of Jacobi's four functions of z and tau.
     Theta(u8),
     Eta,
-    /// Takes so many upper parameters, then the lower ones, and then the argument.
+    /// Takes this many upper parameters, then the lower ones, and then the argument.
     Hypergeometric(usize),
     /// gamma(order + 1) (x/2)^-order J(order, x), which is entire in x. Only `history` builds it.
     BesselSeries,

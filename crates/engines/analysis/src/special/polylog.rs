@@ -29,7 +29,7 @@ use crate::{
     numbers::{BOUND_BITS, Complex, Interval, infinity, upper},
 };
 
-/// So many values by Hurwitz's zeta cost about as much as a table of coefficients.
+/// This many values by Hurwitz's zeta cost about as much as a table of coefficients.
 const SINGLE_VALUES_MAX: u32 = 8;
 /// A series whose terms fall more slowly is the last resort.
 const RATIO_MAX: f64 = 0.7;

@@ -31,9 +31,9 @@ use crate::{
 
 /// The expansions that look for a first cut. The second sees through more cancellation.
 const PROBES: [Accuracy; 2] = [Accuracy { order: 4, bits: 128 }, Accuracy { order: 16, bits: 512 }];
-/// A body that has no bound from this power of two times the least cut on is refused.
+/// A tail is refused if its body has no bound even beyond 2^`FAR_BITS` times the least cut.
 const FAR_BITS: u32 = 400;
-/// The most bits of a cut up to which terms or waves are taken one by one.
+/// Terms or waves are taken one by one only up to a cut of this many bits.
 const COUNTED_BITS_MAX: u32 = 40;
 /// An error that falls by a lower power than this comes from a mere bound, and not from the end of a series.
 const SLOW_RATE: u32 = 12;
@@ -62,7 +62,7 @@ impl End {
 pub(crate) struct Tail {
     kind: LimitKind,
     pub(crate) end: End,
-    /// X. It stays an integer if it begins as one.
+    /// The cut X. It stays an integer if it begins as one.
     pub(crate) cut: Rational,
     pub(crate) features: Features,
     /// Bounds the size of the tail at the first cut.
@@ -77,7 +77,7 @@ pub(crate) struct Tail {
     /// Whether the result lacks digits, because the bound falls too slowly.
     pub(crate) is_wide: bool,
     pub(crate) tried: TriedWays,
-    /// Each x stands for so many terms of a sum.
+    /// The number of terms of a sum that each x stands for.
     period: u32,
     /// Bounds all rates, if one of them needs [`slow_rates`].
     largest_rate: Option<Float>,
@@ -161,7 +161,7 @@ impl Tail {
         self.features.has_slow_logarithm && !self.falls_quickly
     }
 
-    /// Lets the result be wide, after so much work from now on.
+    /// Allows a wide result after `units` of further work. `None` forbids it.
     pub(crate) fn allow_wide(&mut self, host: &dyn Host, units: Option<u64>) {
         self.pace = TailPace::new(host, units);
     }
@@ -332,7 +332,7 @@ impl Tail {
             return bits / 4 + self.probe.order;
         }
         let is_far = self.cut > 64;
-        // Each term of the expansion is to give so many bits.
+        // The bits that each term of the expansion should gain.
         let term_bits = match (self.kind, self.features.nested_terms) {
             (LimitKind::Integral, _) if self.features.oscillates => bits.ilog2() - 1,
             (LimitKind::Integral, 0) => bits.isqrt() * 2 / 5,

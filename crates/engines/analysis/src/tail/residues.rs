@@ -16,9 +16,9 @@ use crate::{
 };
 
 const PERIOD_MAX: u32 = 1 << 12;
-/// It keeps polynomials up to the seventh degree whole.
+/// This accuracy keeps polynomials up to the seventh degree whole.
 const PROBE: Accuracy = Accuracy { order: 8, bits: 128 };
-/// The expansions and the terms of a residue class cost as much as so many terms for each bit.
+/// The expansions and the terms of a residue class cost as much as this many plain terms per bit.
 const CLASS_TERMS_PER_BIT: u32 = 2;
 
 impl Tail {
@@ -27,7 +27,7 @@ impl Tail {
         Integer::from(self.cut.numer() * self.period)
     }
 
-    /// Returns a tail of groups that begins at or after the term `next`, if that costs less than so many `terms`.
+    /// Returns a tail of groups that begins at or after the term `next`, if that costs less than `terms` plain terms.
     pub(crate) fn by_residues(
         &mut self,
         host: &mut dyn Host,

@@ -1,4 +1,4 @@
-//! Serves terms exp(r x) x^a L^k whose rate r is too small for integrations by parts: slow waves, and ratios near 1.
+//! Integrates and adds up terms exp(r x) x^a L^k whose rate r is too small for integrations by parts: slow waves, and ratios near 1.
 //!
 //! With z = -r X and s = a + 1, the integral of exp(-z t) t^a from 1 on is gamma(s) z^-s, less the sum of
 //! (-z)^n / (n! (s + n)). That is the integral from 0 on, less that up to 1, continued to all s. A pole of gamma cancels that
@@ -109,7 +109,7 @@ impl RateRange {
         };
         let specials = body.formula.nodes.iter().filter(is_costly).count() as u64;
         let point_units = (body.point_units(USUAL_BITS) + specials * SPECIAL_UNITS) * u64::from(period);
-        // So many values gain a factor of e.
+        // The values of the body that it takes to shrink the error by a factor of e.
         let values = upper(&self.density / &self.slowest) / self.crowding;
         values > VALUES_MIN && values * point_units > units_min
     }

@@ -30,7 +30,7 @@ use crate::{
 };
 
 const LOG_POWER_MAX: usize = 200;
-/// The error is estimated after every so many derivatives.
+/// The number of derivatives between two estimates of the error.
 const STRIDE: u32 = 4;
 
 /// An enclosure of a tail.
@@ -146,7 +146,7 @@ fn bound(expander: &mut Expander<'_>, rest: &Rest) -> Result<(Complex, Float)> {
 
 /// The function exp(r (x - X)) (x/X)^`exponent` times a polynomial in L.
 struct Shape {
-    /// That of the scale from which the function was made.
+    /// The power of x in the scale from which the function was made.
     power: i64,
     exponent: Complex,
     polynomial: Vec<Complex>,
@@ -329,7 +329,7 @@ impl Kernel {
         })
     }
 
-    /// All earlier weights have been asked for.
+    /// The caller must have asked for all weights before `j`.
     fn weight(&mut self, host: &mut dyn Host, j: u32) -> Result<&Complex> {
         if self.weights.len() == j as usize {
             let weight = self.next_weight(host, j)?;

@@ -50,11 +50,11 @@ pub enum Traced {
     Side(Value),
     /// The result of one of these three.
     Decision(bool),
-    /// A comparison has ended. So many events have followed its left side, and the last of them is its right side.
+    /// A comparison has ended. This many events have followed its left side, and the last of them is its right side.
     Compared { right_events: usize },
     /// A function has given an integer.
     Call(Function, Integer),
-    /// A loop has ended after so many points, filtered or not, or after so many steps.
+    /// A loop has ended after this many points, filtered or not, or after this many steps.
     Turns(u64),
 }
 

@@ -71,8 +71,8 @@ impl Evaluation<'_> {
     }
 }
 
-/// Returns of how many operands, from the left, the remainders give that of the step. Returns `None` if the step needs no
-/// special treatment.
+/// Returns how many operands of the step, from the left, may be replaced with their remainders. Returns `None` if the step
+/// needs no special treatment.
 fn reached_operands(step: &PostfixStep) -> Option<usize> {
     use BinaryOperator as B;
     match step {

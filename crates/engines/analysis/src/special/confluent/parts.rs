@@ -50,7 +50,7 @@ pub(crate) struct Part<C> {
 pub(crate) struct Sector {
     /// z is 2h times this.
     pub(crate) sign: i32,
-    /// If the sign is negative, ln(z) is ln(2h) plus so many times i pi. Only Ei on its cut has 0.
+    /// If the sign is negative, ln(z) is ln(2h) plus this multiple of i pi. Only Ei on its cut has 0.
     pub(crate) turns: i32,
     /// The sign of im(h), or either sign where that is zero.
     pub(crate) side: i32,
@@ -88,7 +88,7 @@ impl<C: Coefficient> Parts<'_, C> {
         if self.sector.sign < 0 { self.sector.turns } else { 0 }
     }
 
-    /// The parameters are so many halves.
+    /// `above` and `below` hold twice the parameters.
     fn series(&self, above: &[i32], below: &[i32], ending: Ending) -> Series<C> {
         let [above, below] = [above, below]
             .map(|all| all.iter().map(|halves| Parameter::exact(self.bits(), (*halves, 2))).collect());

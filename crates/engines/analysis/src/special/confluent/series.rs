@@ -27,12 +27,12 @@ use crate::{
 
 /// The cost of estimating the size of one term.
 const ESTIMATE_UNITS: u64 = 40;
-/// The precision of a sum changes after so many terms.
+/// The precision of a sum changes after this many terms.
 const STRETCH: u32 = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// After so many terms, and at least one.
+    /// The series ends after this many terms, which is at least one.
     Finite(u32),
     Convergent,
     /// Kummer's series for b = 2a. The upper parameters are a and 1 - a.
@@ -53,7 +53,7 @@ pub(crate) struct Series<C> {
 /// How many terms to take. This is only an estimate.
 pub(super) struct Length {
     count: u32,
-    /// The bits after the point that so many terms give.
+    /// The bits after the point that these terms give.
     pub(super) gained_bits: u32,
     /// The bits of the largest term before the point.
     pub(super) peak_bits: u32,

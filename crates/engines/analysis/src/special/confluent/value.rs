@@ -28,7 +28,7 @@ use crate::{
 const WIDE_TERMS_MAX: u32 = 500;
 const TERMS_MAX: u32 = 1 << 24;
 const CANCELLED_BITS_MAX: u32 = 1 << 20;
-/// The guard bits cover so much cancellation.
+/// The guard bits cover this much cancellation.
 const HARMLESS_BITS: u32 = 12;
 
 /// A function that is holomorphic around its arguments.
@@ -115,7 +115,7 @@ impl Branch {
         Ok(tried(self.at(host, &centre))?.ok().map(|value| value.widened(&change)))
     }
 
-    /// Returns a size of the exponent below which no asymptotic series gives so many bits.
+    /// Returns a size of the exponent below which no asymptotic series reaches a precision of `bits`.
     fn far_reach(&self, bits: u32) -> u32 {
         let has_only_hankel =
             matches!(self.kind, Kind::BesselJ | Kind::BesselY | Kind::BesselI | Kind::BesselK);
