@@ -56,8 +56,8 @@ pub(crate) enum BesselMethod {
 impl Methods {
     /// Versions before the eighth have no analysis of their own, and get the methods of the eighth.
     #[must_use]
-    pub fn of(version: Version) -> Self {
-        let since_ninth = version >= Version::Ninth;
+    pub const fn of(version: Version) -> Self {
+        let since_ninth = version.number() >= Version::Ninth.number();
         Self {
             theta: if since_ninth { ThetaMethod::Modular } else { ThetaMethod::Series },
             elliptic: if since_ninth { EllipticMethod::Mean } else { EllipticMethod::Carlson },
@@ -73,6 +73,12 @@ impl Methods {
             refines_places: since_ninth,
         }
     }
+}
+
+#[expect(non_upper_case_globals, reason = "the evaluator still compares with these")]
+impl Methods {
+    pub const Eighth: Self = Self::of(Version::Eighth);
+    pub const Newest: Self = Self::of(Version::NEWEST);
 }
 
 impl Default for Methods {
