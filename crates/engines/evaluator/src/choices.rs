@@ -21,6 +21,8 @@ pub struct Choices {
 
     // Budget and refusals
     pub(crate) costs: Costs,
+    /// An operation pays for copying its exact arguments, and for appending the code of an enclosed operand.
+    pub(crate) charges_for_copies: bool,
     /// A job may multiply its budgets, and a refusal for work estimates the factor.
     pub(crate) takes_work_factor: bool,
     pub(crate) memory_limit: MemoryLimit,
@@ -33,6 +35,10 @@ pub struct Choices {
     pub(crate) has_linear_word_products: bool,
     /// `prime_pi` and `prime` go on from an earlier argument, also in the lanes.
     pub(crate) continues_ranks: bool,
+    /// `prime_pi` of a number that is no integer costs as much as `prime_pi` of its floor.
+    pub(crate) prices_prime_pi_by_floor: bool,
+    /// An enclosed value is raised to an integer by a step of its own, not by the general power.
+    pub(crate) has_integer_powers: bool,
     pub(crate) zeta_domain: ZetaDomain,
     pub(crate) binomial_domain: BinomialDomain,
     /// A hypergeometric series of fractions that ends has an exact value.
@@ -43,11 +49,15 @@ pub struct Choices {
     pub(crate) takes_wide_enclosures: bool,
 
     // Comparisons and printed values
+    /// A comparison that need not count equal digits first tries the lowest precision.
+    pub(crate) tries_evident_order: bool,
     /// Sides that agree to the compared digits get more precision, which may order them.
     pub(crate) separates_close_sides: bool,
     /// A value that must be an integer gets more precision than a comparison.
     pub(crate) sharpens_roundings: bool,
     pub(crate) agreement: Agreement,
+    /// The checksum takes a side whose leading digits no precision settles. Otherwise such a side is refused.
+    pub(crate) takes_open_digits: bool,
     /// A value that cannot be told from a round number is printed as `≈2.000`.
     pub(crate) marks_rounded_values: bool,
     /// An answer notes a header without values, and `%` of a fraction.
@@ -65,6 +75,8 @@ pub struct Choices {
     pub(crate) requests_scans: bool,
     /// A `count` of 2^14 points may be requested before the budget runs out.
     pub(crate) requests_counts_early: bool,
+    /// Running sums are no reason for an early request if the scan would round or limit the result.
+    pub(crate) keeps_lossy_sums_in_place: bool,
     /// A search lists a probable prime among its hits.
     pub(crate) lists_probable_hits: bool,
     /// A term that no turn of a loop changes is computed once.
@@ -133,7 +145,7 @@ pub(crate) enum BinomialDomain {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Agreement {
     SignificantDigits,
-    /// Zeros after the point count too, and a side is refused if no precision shows its leading digits.
+    /// Zeros after the point count too, if a side is zero or no precision shows more digits.
     WithLeadingZeros,
 }
 
@@ -159,6 +171,7 @@ pub(crate) enum RunningSums {
 const NINTH: Choices = Choices {
     version: Version::Ninth,
     costs: Costs::Flat,
+    charges_for_copies: true,
     takes_work_factor: true,
     memory_limit: MemoryLimit::PerEvaluation,
     refusal_form: RefusalForm::Template,
@@ -166,14 +179,18 @@ const NINTH: Choices = Choices {
     primality_test: PrimalityTest::Unbounded,
     has_linear_word_products: true,
     continues_ranks: true,
+    prices_prime_pi_by_floor: true,
+    has_integer_powers: true,
     zeta_domain: ZetaDomain::AllNumbers,
     binomial_domain: BinomialDomain::AllNumbers,
     sums_finite_series: true,
     has_library_bessel_j: true,
     takes_wide_enclosures: true,
+    tries_evident_order: true,
     separates_close_sides: true,
     sharpens_roundings: true,
     agreement: Agreement::SignificantDigits,
+    takes_open_digits: true,
     marks_rounded_values: true,
     has_notes: true,
     tells_compared_reducers: true,
@@ -182,6 +199,7 @@ const NINTH: Choices = Choices {
     lowers_fractions: true,
     requests_scans: true,
     requests_counts_early: true,
+    keeps_lossy_sums_in_place: true,
     lists_probable_hits: true,
     keeps_invariant_terms: true,
     running_sums: RunningSums::Lazy,
@@ -193,6 +211,7 @@ const EIGHTH: Choices = Choices {
     version: Version::Eighth,
     wording: Wording::Assertive,
     continues_ranks: false,
+    prices_prime_pi_by_floor: false,
     binomial_domain: BinomialDomain::Integers,
     sums_finite_series: false,
     has_library_bessel_j: false,
@@ -201,6 +220,7 @@ const EIGHTH: Choices = Choices {
     tells_compared_reducers: false,
     lowers_fractions: false,
     requests_counts_early: false,
+    keeps_lossy_sums_in_place: false,
     keeps_invariant_terms: false,
     running_sums: RunningSums::Eager,
     raises_point_budgets: false,
@@ -220,18 +240,26 @@ const SIXTH: Choices = Choices {
     ..SEVENTH
 };
 
-const FIFTH: Choices =
-    Choices { version: Version::Fifth, agreement: Agreement::WithLeadingZeros, has_notes: false, ..SIXTH };
+const FIFTH: Choices = Choices {
+    version: Version::Fifth,
+    agreement: Agreement::WithLeadingZeros,
+    takes_open_digits: false,
+    has_notes: false,
+    ..SIXTH
+};
 
 const FOURTH: Choices = Choices { version: Version::Fourth, ..FIFTH };
 
 const THIRD: Choices = Choices {
     version: Version::Third,
     costs: Costs::BySize,
+    charges_for_copies: false,
     takes_work_factor: false,
     memory_limit: MemoryLimit::PerSide,
     primality_test: PrimalityTest::Bounded,
+    has_integer_powers: false,
     zeta_domain: ZetaDomain::IntegersFromTwo,
+    tries_evident_order: false,
     checksum: ChecksumKind::Mixed,
     compares_lines: false,
     ..FOURTH

@@ -132,7 +132,7 @@ pub fn answer_knowing(
     control: &Control,
 ) -> Result<Answer, Cancelled> {
     let line = Line { text, rules, source: None, known, control };
-    let outcome = if rules.choices.version.has_searches() {
+    let outcome = if rules.choices.requests_scans {
         ScanSource::parse_in(text, rules.choices.dialect())
             .map(|source| Line { source: Some(&source), ..line }.answer(source.statement()))
     } else {
@@ -157,7 +157,7 @@ pub fn answer_knowing(
 struct Line<'l> {
     text: &'l str,
     rules: AnswerRules,
-    /// `None` in a version that has no requests.
+    /// `None` if the line may not request scans.
     source: Option<&'l ScanSource>,
     known: &'l [KnownScan],
     control: &'l Control,
@@ -200,7 +200,7 @@ impl<'l> Line<'l> {
         let mut evaluator = self.evaluator(&code, evidence);
         let told = self
             .source
-            .filter(|_| self.rules.choices.version.tells_compared_reducers())
+            .filter(|_| self.rules.choices.tells_compared_reducers)
             .and_then(ScanSource::told_side);
         if let Some((side, _)) = told {
             evaluator.tell_side(side);

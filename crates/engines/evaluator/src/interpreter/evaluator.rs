@@ -25,10 +25,11 @@ use crate::{
         work::{EvalStop, WorkBudget, check_held, malformed, refuse},
     },
     checksum::SideRule,
+    choices::MemoryLimit,
     number_theory::{literal, prime::Primality},
     values::{
         digits::{ValueText, value_text},
-        history, predicate,
+        predicate,
         remainder::DividendCode,
         term::Arithmetic,
         truth::Truth,
@@ -199,7 +200,7 @@ impl<'a> Evaluator<'a> {
     }
 
     pub(crate) fn coverage(&self) -> Coverage {
-        history::recorded_coverage(self.arithmetic.rules.choices.version, self.coverage)
+        if self.arithmetic.rules.choices.has_notes { self.coverage } else { Coverage::default() }
     }
 
     fn run(&mut self, start: CodeAddress) -> Result<(), EvalStop> {
@@ -430,7 +431,7 @@ impl<'a> Evaluator<'a> {
     #[cold]
     fn check_memory(&mut self) -> Result<(), EvalStop> {
         self.unmeasured_bits = 0;
-        if !history::has_flat_costs(self.arithmetic.rules.choices.version) {
+        if self.arithmetic.rules.choices.memory_limit != MemoryLimit::PerEvaluation {
             return Ok(());
         }
         let mut held_bits =
@@ -545,7 +546,7 @@ impl<'a> Evaluator<'a> {
         // Only the answer to a plain expression says after how many digits two sides differ.
         let counts_digits = self.loops.is_empty() && self.evidence.is_digest();
         if let [.., StackValue::Word(left), StackValue::Word(right)] = self.values.as_slice()
-            && self.arithmetic.has_flat_costs
+            && self.arithmetic.costs.are_flat
             && !counts_digits
         {
             self.truths.push((operator.accepts(left.cmp(right)) != is_negated).into());
@@ -713,7 +714,7 @@ impl<'a> Evaluator<'a> {
         else {
             return self.word(stop);
         };
-        if !history::takes_work_factor(rules.choices.version) {
+        if !rules.choices.takes_work_factor {
             return stop;
         }
         let address = self.returns.first().copied().or(address);

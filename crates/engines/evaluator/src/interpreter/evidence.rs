@@ -57,7 +57,6 @@ use crate::{
     reals::enclosed::PRECISION_BITS_FIRST,
     values::{
         digits::{Decimal, LeadingDigits, leading_digits, try_leading_digits},
-        history::refuses_open_digits,
         term::Arithmetic,
         truth::Truth,
         value::{StackValue, TermValue},
@@ -235,7 +234,7 @@ fn side_bytes(arithmetic: &mut Arithmetic<'_>, value: &TermValue) -> Result<Vec<
         TermValue::Enclosed(_) if value.is_shared() => {
             try_leading_digits(work, value, SIDE_DIGITS, limits.fixed_bits)?.ok()
         }
-        TermValue::Enclosed(_) if refuses_open_digits(rules.choices.version) => {
+        TermValue::Enclosed(_) if !rules.choices.takes_open_digits => {
             Some(leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?)
         }
         TermValue::Enclosed(_) => try_leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?.ok(),

@@ -5,10 +5,7 @@
 //! marked as such: an answer shows it as `≈2.000`.
 
 use analysis::{Interval, IntervalSign};
-use job::{
-    answers::Version,
-    expressions::{Message, Words},
-};
+use job::expressions::{Message, Words};
 use rug::{Float, Integer, Rational, float::Round, ops::Pow};
 use wire::limits::VALUE_DIGITS_MAX;
 
@@ -18,6 +15,7 @@ use crate::{
         rules::AnswerRules,
         work::{EvalStop, WorkBudget, bits, integer_bits, linear_units, product_units},
     },
+    choices::Choices,
     reals::enclosed::{EnclosureResult, PrecisionLimits, precisions, unsettled},
 };
 
@@ -183,7 +181,7 @@ pub(crate) fn value_text(
         && let EnclosureResult::Within(interval) = enclose_value(work, value, limits.fixed_bits)?
     {
         work.charge(u64::from(count) * product_units(interval.bits().into()))?;
-        return wide_text(&interval, count, rules.choices.version);
+        return wide_text(&interval, count, rules.choices);
     }
     // Many integrals are short decimals, and no precision would move them off that boundary.
     if value.has_limit()
@@ -191,7 +189,7 @@ pub(crate) fn value_text(
             try_leading_digits(work, value, count, limits.limit_bits())?
     {
         return Ok(ValueText {
-            text: boundary_text(&decimal, rules.choices.version),
+            text: boundary_text(&decimal, rules.choices),
             is_exact: false,
             few_digits: None,
         });
@@ -204,7 +202,7 @@ pub(crate) fn value_text(
         (LeadingDigits::Boundary(decimal), TermValue::Exact(exact)) => {
             truncate_near_boundary(work, decimal, exact)?.text("…")
         }
-        (LeadingDigits::Boundary(decimal), _) => boundary_text(&decimal, rules.choices.version),
+        (LeadingDigits::Boundary(decimal), _) => boundary_text(&decimal, rules.choices),
         (LeadingDigits::Truncated(decimal), _) => decimal.text("…"),
         (LeadingDigits::Zero, _) => "0…".to_owned(),
     };
@@ -212,7 +210,7 @@ pub(crate) fn value_text(
 }
 
 /// Formats the digits that a wide enclosure proves, up to `count`.
-fn wide_text(interval: &Interval, count: u32, version: Version) -> Result<ValueText, EvalStop> {
+fn wide_text(interval: &Interval, count: u32, choices: &Choices) -> Result<ValueText, EvalStop> {
     /// A round number is shown in their place if it has more digits than this beyond them.
     const LOST_DIGITS_MAX: usize = 1;
     let rounded = |end: &Float, shown: u32| end.to_sign_string_exp(10, Some(shown as usize));
@@ -228,7 +226,7 @@ fn wide_text(interval: &Interval, count: u32, version: Version) -> Result<ValueT
         .find(|(_, digits)| matches!(digits, LeadingDigits::Truncated(_)));
     let (shown, text) = match truncated.or(longest) {
         Some((shown, LeadingDigits::Truncated(decimal))) => (shown, decimal.text("…")),
-        Some((shown, LeadingDigits::Boundary(decimal))) => (shown, boundary_text(&decimal, version)),
+        Some((shown, LeadingDigits::Boundary(decimal))) => (shown, boundary_text(&decimal, choices)),
         _ => {
             let end = |end: &Float, round| Message::Text(end.to_string_radix_round(10, Some(3), round));
             let ends = [end(&interval.low, Round::Down), end(&interval.high, Round::Up)];
@@ -239,8 +237,8 @@ fn wide_text(interval: &Interval, count: u32, version: Version) -> Result<ValueT
 }
 
 /// Formats a round number that the value cannot be told from. The value may lie on either side of it.
-fn boundary_text(boundary: &Decimal, version: Version) -> String {
-    if version.says_only_what_is_known() {
+fn boundary_text(boundary: &Decimal, choices: &Choices) -> String {
+    if choices.marks_rounded_values {
         format!("{ROUNDED}{}", boundary.text(""))
     } else {
         boundary.text("…")

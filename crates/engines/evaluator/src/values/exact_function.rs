@@ -258,17 +258,6 @@ pub(crate) fn root_degree(degree: &Rational) -> Result<u32, EvalStop> {
     }
 }
 
-/// Validates the argument of `zeta(n)`.
-pub(super) fn zeta_argument(n: &Rational) -> Result<u32, EvalStop> {
-    match integer(Function::Zeta.name(), n)?.to_u32() {
-        Some(n) if n >= 2 => Ok(n),
-        _ => {
-            let message = Words::ZetaArgument.of([Message::shown(u32::MAX), shown(n)]);
-            Err(undefined(message))
-        }
-    }
-}
-
 fn root(
     work: &mut WorkBudget<'_>,
     function: Function,

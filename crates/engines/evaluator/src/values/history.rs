@@ -1,49 +1,24 @@
-//! Keeps the rules of the earlier answer versions, by which stored jobs are still answered and audited. Nothing here may
-//! change, not even a charge to the work budget, because signed outcomes depend on it.
-//!
-//! | in the first version | function |
-//! |---|---|
-//! | fewer primes are proven, and the others are refused | [`primality_test`] |
-//! | sides that agree to the compared digits are not examined further | [`stops_at_agreement`] |
-//! | a value that must be an integer gets no extra precision | [`settled_bits_max`] |
-//!
-//! | in the versions 1 to 3 | function |
-//! |---|---|
-//! | the grammar has no forms, and fewer functions | [`Version::dialect`] |
-//! | small integers and literals cost what their sizes say | [`has_flat_costs`] |
-//! | an arithmetic step has a smaller base cost, and logic is free | [`step_units`], [`logic_units`] |
-//! | the budgets are constant, and a refusal gives no advice | [`takes_work_factor`] |
-//! | memory is limited for each side | [`side_memory`] |
-//! | `zeta` takes only integers from 2 on | [`check_zeta_argument`] |
-//!
-//! | in the versions 1 to 5 | function |
-//! |---|---|
-//! | zeros after the point count as agreeing digits where a side is zero, or no precision shows more | [`counts_leading_zeros`] |
-//! | a side whose leading digits no precision shows is refused | [`refuses_open_digits`] |
-//! | an answer has no notes | [`recorded_coverage`] |
-//!
-//! | in the versions 1 to 6 | function |
-//! |---|---|
-//! | the grammar lacks the language of searches, and `%` does not reach into its dividend | [`Version::dialect`] |
-//! | `binomial` takes no negative argument | [`check_binomial_arguments`] |
-//! | a product or a quotient of a long integer and a word costs as much as one of two long integers | [`has_linear_word_products`] |
+//! Keeps the operations on values that only earlier versions of answers run. Nothing here may change, not even a charge
+//! to the budget, because signed outcomes depend on it. [`crate::choices`] says which versions run each.
 
-use analysis::Methods;
+use expression::Function;
 use job::{
     answers::Version,
-    expressions::{Coverage, Message, RefusalKind, Words},
+    expressions::{Message, RefusalKind, Words},
 };
 use rug::{Complete, Integer, Rational, integer::IsPrime};
 use wire::limits::EXACT_HELD_BITS_MAX;
 
-use super::exact_function::zeta_argument;
+use super::{exact_function, relation::Relation, term::StepCosts, value::StackValue};
 use crate::{
-    budget::work::{EvalStop, WorkBudget, bits, integer_bits, refuse, shown},
+    budget::work::{EvalStop, WorkBudget, bits, integer_bits, malformed, refuse, shown},
+    choices::{Agreement, BinomialDomain, MemoryLimit, ZetaDomain},
     number_theory::prime::{
         self, BASES_WIDE, Primality,
         history::{BAILLIE_PSW_REPETITIONS, power_units, quick_test},
         is_prime_u64,
     },
+    reals::enclosed::unsettled,
 };
 
 /// The trial division bound for factoring n - 1 in Pocklington's criterion.
@@ -60,90 +35,88 @@ pub(super) fn primality_test(version: Version) -> Option<PrimalityTest> {
     }
 }
 
-/// Returns whether `version` makes no attempt to order two sides that agree.
-pub(super) fn stops_at_agreement(version: Version) -> bool {
-    version.is_first()
-}
-
-/// Returns whether `version` says of small sides that they agree to D digits if they differ by less than `10^-D`.
-pub(super) fn counts_leading_zeros(version: Version) -> bool {
-    version < Version::Sixth
-}
-
-/// Returns whether `version` refuses a side whose digits for the checksum are not settled.
-pub(crate) fn refuses_open_digits(version: Version) -> bool {
-    version < Version::Sixth
-}
-
-/// Returns what the outcomes of `version` keep of `coverage`.
-pub(crate) fn recorded_coverage(version: Version, coverage: Coverage) -> Coverage {
-    if version.has_coverage() { coverage } else { Coverage::default() }
-}
-
-/// Returns the highest precision at which `version` rounds a value to an integer, unless that is the current one.
-pub(super) fn settled_bits_max(version: Version, precision_bits_max: u32) -> Option<u32> {
-    version.is_first().then_some(precision_bits_max)
-}
-
 /// Returns whether `version` has the costs of [`crate::words`], and the shortcuts that go with them.
 pub(crate) fn has_flat_costs(version: Version) -> bool {
     version.has_scans()
 }
 
-/// Returns whether `version` has the costs of `long`.
-pub(super) fn has_linear_word_products(version: Version) -> bool {
-    version.has_searches()
-}
+/// A step has a small base cost, to which each operation adds a cost for the sizes of its operands. Logic is free.
+pub(super) const COSTS_BY_SIZE: StepCosts = StepCosts { are_flat: false, step_units: 5, logic_units: 0 };
 
-/// Returns the cost of an arithmetic step in `version`, unless that is the current one.
-pub(super) fn step_units(version: Version) -> Option<u64> {
-    (!has_flat_costs(version)).then_some(5)
-}
-
-/// Returns the cost of a comparison or a connective in `version`, unless that is the current one.
-pub(super) fn logic_units(version: Version) -> Option<u64> {
-    (!has_flat_costs(version)).then_some(0)
-}
-
-/// Returns whether a job of `version` can ask for more work.
-pub(crate) fn takes_work_factor(version: Version) -> bool {
-    version.has_scans()
-}
-
-/// The total size of the exact values that have entered the enclosed code of one side.
+/// Enforces [`MemoryLimit::PerSide`], and does nothing under another limit.
 #[derive(Debug)]
-pub(crate) struct SideMemory(u64);
-
-/// Returns `None` if `version` limits the memory of the whole evaluation instead.
-pub(super) fn side_memory(version: Version) -> Option<SideMemory> {
-    (!version.has_scans()).then_some(SideMemory(0))
+pub(super) struct SideMemory {
+    limit: MemoryLimit,
+    /// The total size of the exact values in the enclosed code of the current side.
+    held_bits: u64,
 }
 
 impl SideMemory {
-    pub(super) fn hold(&mut self, value: &Rational) -> Result<(), EvalStop> {
-        self.0 += bits(value);
-        if self.0 > EXACT_HELD_BITS_MAX {
-            return Err(refuse(
-                RefusalKind::Size,
-                Words::TooLargeTogether.of([Message::shown(EXACT_HELD_BITS_MAX)]),
-            ));
+    pub(super) fn new(limit: MemoryLimit) -> Self {
+        Self { limit, held_bits: 0 }
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.held_bits = 0;
+    }
+
+    /// Counts an exact value that enclosed code is about to retain, and returns it.
+    #[inline]
+    pub(super) fn hold(&mut self, value: Rational) -> Result<Rational, EvalStop> {
+        if self.limit == MemoryLimit::PerSide {
+            self.held_bits += bits(&value);
+            if self.held_bits > EXACT_HELD_BITS_MAX {
+                let message = Words::TooLargeTogether.of([Message::shown(EXACT_HELD_BITS_MAX)]);
+                return Err(refuse(RefusalKind::Size, message));
+            }
         }
-        Ok(())
+        Ok(value)
     }
 }
 
-/// Refuses an argument of `zeta` that `version` does not take. `exact` is `None` for an enclosed one.
-pub(super) fn check_zeta_argument(version: Version, exact: Option<&Rational>) -> Result<(), EvalStop> {
-    match exact {
-        _ if version.has_scans() => Ok(()),
-        Some(argument) => zeta_argument(argument).map(drop),
-        None => Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["zeta".into()]))),
+/// Under [`Agreement::WithLeadingZeros`], blurred sides agree if they differ by at most `10^-digits`, and are otherwise
+/// refused. Any other relation is returned as it is.
+pub(super) fn count_leading_zeros(
+    agreement: Agreement,
+    relation: Relation,
+    digits: u32,
+    last_bits: u32,
+) -> Result<Relation, EvalStop> {
+    match relation {
+        Relation::Blurred(closeness, reason) if agreement == Agreement::WithLeadingZeros => {
+            closeness.is_within(digits).then_some(Relation::Agree).ok_or_else(|| unsettled(reason, last_bits))
+        }
+        relation => Ok(relation),
     }
 }
 
-/// Refuses the integer arguments of `binomial` that `version` does not take.
-pub(super) fn check_binomial_arguments(version: Version, n: &Rational, k: &Rational) -> Result<(), EvalStop> {
-    if version.has_searches() || !n.is_integer() || !k.is_integer() || (*n >= 0 && *k >= 0) {
+/// Applies `prime_pi` to the floor of an enclosed value, without the shortcut for words.
+pub(super) fn count_primes(work: &mut WorkBudget<'_>, floor: Integer) -> Result<StackValue, EvalStop> {
+    Ok(exact_function::call(work, Function::PrimePi, &[floor.into()])?.ok_or_else(malformed)?.into())
+}
+
+/// Refuses an argument of `zeta` outside `domain`. `exact` is `None` for an enclosed argument.
+pub(super) fn check_zeta_argument(domain: ZetaDomain, exact: Option<&Rational>) -> Result<(), EvalStop> {
+    if domain == ZetaDomain::AllNumbers {
+        return Ok(());
+    }
+    let name = Function::Zeta.name();
+    let n = exact.ok_or_else(|| refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([name.into()])))?;
+    match exact_function::integer(name, n)?.to_u32() {
+        Some(2..) => Ok(()),
+        _ => {
+            Err(refuse(RefusalKind::Undefined, Words::ZetaArgument.of([Message::shown(u32::MAX), shown(n)])))
+        }
+    }
+}
+
+/// Refuses integer arguments of `binomial` outside `domain`.
+pub(super) fn check_binomial_arguments(
+    domain: BinomialDomain,
+    n: &Rational,
+    k: &Rational,
+) -> Result<(), EvalStop> {
+    if domain != BinomialDomain::Naturals || !n.is_integer() || !k.is_integer() || (*n >= 0 && *k >= 0) {
         return Ok(());
     }
     let call = Words::CallOfTwo.of(["binomial".into(), shown(n), shown(k)]);
@@ -238,8 +211,4 @@ fn trial_factors(number: &Integer) -> (Vec<Integer>, Integer) {
         }
     }
     (primes, cofactor)
-}
-
-pub(super) fn analysis_methods(answers: Version) -> Methods {
-    if answers >= Version::Ninth { Methods::Newest } else { Methods::Eighth }
 }

@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     budget::work::{EvalStop, needs_real, refuse},
+    choices::Agreement,
     number_theory::{
         elementary,
         prime::{self, Primality},
@@ -41,7 +42,8 @@ pub(crate) fn compare(
     if is_complex && !matches!(operator, Comparison::Equal | Comparison::NotEqual) {
         return Err(refuse(RefusalKind::Type, Words::ComplexOrder));
     }
-    if arithmetic.has_flat_costs
+    let choices = arithmetic.rules.choices;
+    if choices.tries_evident_order
         && !is_complex
         && !counts_digits
         && let Some(ordering) = evident_order(&mut arithmetic.work, left, right)?
@@ -51,8 +53,7 @@ pub(crate) fn compare(
     let relation = relation(arithmetic, operator, left, right)?;
     let digits = arithmetic.rules.digits();
     // Zero has no significant digit that another value could share.
-    let has_zero = (left.is_zero() || right.is_zero())
-        && !history::counts_leading_zeros(arithmetic.rules.choices.version);
+    let has_zero = (left.is_zero() || right.is_zero()) && choices.agreement == Agreement::SignificantDigits;
     let ordering = match relation {
         Relation::Exact(ordering) | Relation::Apart { ordering, .. } => ordering,
         Relation::Agree if has_zero => {
@@ -106,16 +107,8 @@ fn relation(
     let digits = rules.digits();
     // Most sides that are claimed to be equal are equal, so more precision would be wasted on an equation.
     let is_equation = operator == Comparison::Equal;
-    let relation = match relate(work, left, right, digits, limits.last_bits)? {
-        Relation::Blurred(closeness, reason) if history::counts_leading_zeros(rules.choices.version) => {
-            closeness
-                .is_within(digits)
-                .then_some(Relation::Agree)
-                .ok_or_else(|| unsettled(reason, limits.last_bits))?
-        }
-        relation => relation,
-    };
-    match relation {
+    let relation = relate(work, left, right, digits, limits.last_bits)?;
+    match history::count_leading_zeros(rules.choices.agreement, relation, digits, limits.last_bits)? {
         Relation::Blurred(closeness, reason) => {
             let closeness = sharpen(work, [left, right], closeness, limits.last_bits, digits, is_equation)?;
             Ok(closeness
@@ -123,7 +116,7 @@ fn relation(
                 .filter(|_| !work.has_wide_value())
                 .unwrap_or(Relation::Blurred(closeness, reason)))
         }
-        Relation::Agree if !history::stops_at_agreement(rules.choices.version) => {
+        Relation::Agree if rules.choices.separates_close_sides => {
             let equation_bits =
                 if left.has_limit() || right.has_limit() { limits.limit_bits() } else { limits.last_bits };
             try_separate(work, left, right, if is_equation { equation_bits } else { SEPARATION_BITS_MAX })
@@ -134,7 +127,7 @@ fn relation(
 
 pub(crate) fn primality(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> Result<Primality, EvalStop> {
     if let StackValue::Word(word) = *value
-        && arithmetic.has_flat_costs
+        && arithmetic.costs.are_flat
         && let Some(is_prime) = words::is_prime(word)
     {
         arithmetic.work.charge(words::is_prime_units(word_bits(word)))?;

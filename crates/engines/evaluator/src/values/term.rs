@@ -29,6 +29,7 @@ use crate::{
         rules::AnswerRules,
         work::{BudgetGrowth, EvalStop, WorkBudget, check_bits, malformed, refuse},
     },
+    choices::{BinomialDomain, Costs},
     number_theory::{exact, prime_count::far_call},
     ranks::RankAccount,
     reals::{
@@ -41,7 +42,7 @@ use crate::{
     words::{self, STEP_UNITS, WIDE_STEP_UNITS},
 };
 
-/// Rounding with extra precision may use one in this many parts of the remaining work budget.
+/// Rounding with extra precision may use the remaining budget divided by this.
 pub(super) const ROUNDING_SHARES: u64 = 4;
 const ARITY_MAX: usize = 3;
 
@@ -52,12 +53,20 @@ pub(crate) struct Arithmetic<'c> {
     pub(crate) rules: AnswerRules,
     pub(crate) limits: PrecisionLimits,
     pub(crate) sharing: Sharing,
-    /// Whether the costs of [`words`] apply.
-    pub(crate) has_flat_costs: bool,
-    step_units: u64,
-    logic_units: u64,
-    side_memory: Option<SideMemory>,
+    pub(crate) costs: StepCosts,
+    side_memory: SideMemory,
 }
+
+/// The [`Costs`] of a task, in the form that the hot paths read.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct StepCosts {
+    /// Whether small integers take the shortcuts of [`words`] and `wide`, at flat costs.
+    pub(crate) are_flat: bool,
+    pub(super) step_units: u64,
+    pub(super) logic_units: u64,
+}
+
+const FLAT_COSTS: StepCosts = StepCosts { are_flat: true, step_units: STEP_UNITS, logic_units: STEP_UNITS };
 
 impl<'c> Arithmetic<'c> {
     pub(crate) fn new(rules: AnswerRules, mut work: WorkBudget<'c>) -> Self {
@@ -75,36 +84,32 @@ impl<'c> Arithmetic<'c> {
     pub(crate) fn with_limits(rules: AnswerRules, mut work: WorkBudget<'c>, limits: PrecisionLimits) -> Self {
         work.doubts_boundaries = rules.choices.version.says_only_what_is_known();
         work.ranks = rules.choices.version.dialect().has_general_rewrites().then(RankAccount::default);
-        Self {
-            work,
-            rules,
-            limits,
-            sharing: Sharing::new(limits),
-            has_flat_costs: history::has_flat_costs(rules.choices.version),
-            step_units: history::step_units(rules.choices.version).unwrap_or(STEP_UNITS),
-            logic_units: history::logic_units(rules.choices.version).unwrap_or(STEP_UNITS),
-            side_memory: history::side_memory(rules.choices.version),
-        }
+        let costs = match rules.choices.costs {
+            Costs::Flat => FLAT_COSTS,
+            Costs::BySize => history::COSTS_BY_SIZE,
+        };
+        let side_memory = SideMemory::new(rules.choices.memory_limit);
+        Self { work, rules, limits, sharing: Sharing::new(limits), costs, side_memory }
     }
 
     #[inline]
     pub(crate) fn charge_step(&mut self) -> Result<(), EvalStop> {
-        self.work.charge(self.step_units)
+        self.work.charge(self.costs.step_units)
     }
 
     /// Charges for a comparison or a connective.
     #[inline]
     pub(crate) fn charge_logic(&mut self) -> Result<(), EvalStop> {
-        self.work.charge(self.logic_units)
+        self.work.charge(self.costs.logic_units)
     }
 
     pub(crate) fn end_side(&mut self) {
-        self.side_memory = history::side_memory(self.rules.choices.version);
+        self.side_memory.clear();
     }
 
     /// Returns the value of a variable or a literal.
     pub(crate) fn copy(&mut self, value: &StackValue) -> Result<StackValue, EvalStop> {
-        self.work.charge(self.step_units + value.copy_units())?;
+        self.work.charge(self.costs.step_units + value.copy_units())?;
         Ok(value.clone())
     }
 
@@ -118,7 +123,7 @@ impl<'c> Arithmetic<'c> {
         Ok(operand.into_term().negated().into())
     }
 
-    /// Returns `None`, and charges nothing, where [`Self::binary`] must take over.
+    /// Applies `operator` to two words. Returns `None`, and charges nothing, if that needs [`Self::binary`].
     #[inline]
     pub(crate) fn binary_of_words(
         &mut self,
@@ -126,7 +131,7 @@ impl<'c> Arithmetic<'c> {
         left: i128,
         right: i128,
     ) -> Result<Option<i128>, EvalStop> {
-        if self.has_flat_costs
+        if self.costs.are_flat
             && let Some(word) = words::binary(operator, left, right)
         {
             self.work.charge(STEP_UNITS)?;
@@ -156,13 +161,13 @@ impl<'c> Arithmetic<'c> {
         left: StackValue,
         right: StackValue,
     ) -> Result<StackValue, EvalStop> {
-        if self.has_flat_costs
+        if self.costs.are_flat
             && let Some(value) = wide::binary(operator, &left, &right)
         {
             self.work.charge(WIDE_STEP_UNITS)?;
             return Ok(value.into());
         }
-        if history::has_linear_word_products(self.rules.choices.version)
+        if self.rules.choices.has_linear_word_products
             && let Some(value) = long::binary(&mut self.work, operator, &left, &right)?
         {
             return Ok(value.into());
@@ -184,17 +189,9 @@ impl<'c> Arithmetic<'c> {
         Ok(self.operate(IntervalOp::of(operator), left, right)?.into())
     }
 
-    /// Passes on an exact value that code is about to retain.
-    fn hold(&mut self, value: Rational) -> Result<Rational, EvalStop> {
-        if let Some(memory) = &mut self.side_memory {
-            memory.hold(&value)?;
-        }
-        Ok(value)
-    }
-
     fn enclosed(&mut self, value: TermValue) -> Result<EnclosedTerm, EvalStop> {
         Ok(match value {
-            TermValue::Exact(value) => EnclosedTerm::new(EnclosedStep::Exact(self.hold(value)?)),
+            TermValue::Exact(value) => EnclosedTerm::new(EnclosedStep::Exact(self.side_memory.hold(value)?)),
             TermValue::Enclosed(term) => term,
             TermValue::Complex(_) => return Err(malformed()),
         })
@@ -209,10 +206,12 @@ impl<'c> Arithmetic<'c> {
     ) -> Result<EnclosedTerm, EvalStop> {
         Ok(match (left, right) {
             (TermValue::Exact(left), TermValue::Enclosed(right)) => {
-                right.then(EnclosedStep::ExactLeft(operation, self.hold(left)?))
+                right.then(EnclosedStep::ExactLeft(operation, self.side_memory.hold(left)?))
             }
             (TermValue::Enclosed(left), TermValue::Enclosed(right)) => {
-                self.work.charge(if self.has_flat_costs { right.steps().len() as u64 } else { 0 })?;
+                let copied_steps =
+                    if self.rules.choices.charges_for_copies { right.steps().len() } else { 0 };
+                self.work.charge(copied_steps as u64)?;
                 left.followed_by(right).then(EnclosedStep::Binary(operation))
             }
             (TermValue::Complex(_), _) | (_, TermValue::Complex(_)) => return Err(malformed()),
@@ -224,8 +223,11 @@ impl<'c> Arithmetic<'c> {
                     ));
                 }
                 let left = self.enclosed(left)?;
-                let right = self.hold(right)?;
-                if operation == IntervalOp::Power && right.is_integer() && self.has_flat_costs {
+                let right = self.side_memory.hold(right)?;
+                if operation == IntervalOp::Power
+                    && right.is_integer()
+                    && self.rules.choices.has_integer_powers
+                {
                     left.then(EnclosedStep::IntegerPower(right.into_numer_denom().0))
                 } else {
                     left.then(EnclosedStep::ExactRight(operation, right))
@@ -254,26 +256,27 @@ impl<'c> Arithmetic<'c> {
             let multiple = exact::binary(&mut self.work, BinaryOperator::Multiply, right, &quotient)?
                 .unwrap_or_default();
             return Ok(term
-                .then(EnclosedStep::ExactRight(IntervalOp::Subtract, self.hold(multiple)?))
+                .then(EnclosedStep::ExactRight(IntervalOp::Subtract, self.side_memory.hold(multiple)?))
                 .into());
         }
-        let term = term.then(EnclosedStep::ExactRight(IntervalOp::Multiply, self.hold(quotient)?));
+        let term =
+            term.then(EnclosedStep::ExactRight(IntervalOp::Multiply, self.side_memory.hold(quotient)?));
         let subtraction = match division {
             Some(EnclosedStep::ExactLeft(_, left)) => {
-                EnclosedStep::ExactLeft(IntervalOp::Subtract, self.hold(left)?)
+                EnclosedStep::ExactLeft(IntervalOp::Subtract, self.side_memory.hold(left)?)
             }
             _ => EnclosedStep::Binary(IntervalOp::Subtract),
         };
         Ok(term.then(subtraction).into())
     }
 
-    /// Returns `None`, and charges nothing, where [`Self::call`] must take over.
+    /// Applies `function` to words. Returns `None`, and charges nothing, if that needs [`Self::call`].
     pub(crate) fn call_of_words(
         &mut self,
         function: Function,
         arguments: &[StackValue],
     ) -> Result<Option<i128>, EvalStop> {
-        if !self.has_flat_costs {
+        if !self.costs.are_flat {
             return Ok(None);
         }
         let mut operands = [0; ARITY_MAX];
@@ -298,15 +301,16 @@ impl<'c> Arithmetic<'c> {
         function: Function,
         arguments: Vec<StackValue>,
     ) -> Result<StackValue, EvalStop> {
-        if self.has_flat_costs
+        if self.costs.are_flat
             && let Some(value) = wide::call(function, &arguments)
         {
             self.work.charge(WIDE_STEP_UNITS)?;
             return Ok(value.into());
         }
         self.charge_step()?;
-        if self.has_flat_costs {
-            // The code of an enclosed argument is extended in place.
+        let choices = self.rules.choices;
+        if choices.charges_for_copies {
+            // An enclosed argument is not copied: its code is extended in place.
             let exact =
                 arguments.iter().filter(|value| matches!(value, StackValue::General(TermValue::Exact(_))));
             self.work.charge(exact.map(StackValue::copy_units).sum())?;
@@ -319,14 +323,14 @@ impl<'c> Arithmetic<'c> {
             return self.complex_call(function, arguments);
         }
         if function == Function::Binomial
-            && self.rules.choices.version.dialect().has_general_binomials()
+            && choices.binomial_domain == BinomialDomain::AllNumbers
             && !arguments.iter().all(|argument| argument.exact().is_some_and(Rational::is_integer))
         {
             return self.general_binomial(arguments);
         }
         if let (Function::PrimePi, [TermValue::Exact(x)]) = (function, arguments.as_slice())
             && !x.is_integer()
-            && self.rules.choices.version.dialect().has_general_rewrites()
+            && choices.prices_prime_pi_by_floor
         {
             let floor = self.call(Function::Floor, vec![x.clone().into()])?;
             return self.count_primes(floor);
@@ -339,7 +343,7 @@ impl<'c> Arithmetic<'c> {
         let exact: Option<Vec<Rational>> =
             arguments.iter().map(|argument| argument.exact().cloned()).collect();
         if let (Function::Binomial, Some([n, k])) = (function, exact.as_deref()) {
-            history::check_binomial_arguments(self.rules.choices.version, n, k)?;
+            history::check_binomial_arguments(choices.binomial_domain, n, k)?;
         }
         if let Some(exact) = &exact
             && let Some(value) = exact_function::call(&mut self.work, function, exact)?
@@ -370,7 +374,7 @@ impl<'c> Arithmetic<'c> {
         Ok(term.into())
     }
 
-    /// Applies `prime_pi` to the floor of its argument, at the cost that a routine expects.
+    /// Applies `prime_pi` to the floor of its argument, at the same cost as a routine does.
     fn count_primes(&mut self, floor: StackValue) -> Result<StackValue, EvalStop> {
         let arguments = vec![floor];
         match self.call_of_words(Function::PrimePi, &arguments)? {
@@ -379,15 +383,15 @@ impl<'c> Arithmetic<'c> {
         }
     }
 
-    /// Returns the argument of `zeta` if it is an integer from 2 on, for which there is a faster method.
+    /// Returns the argument of `zeta` if it is an integer of at least 2, for which there is a faster method.
     fn integer_zeta_argument(&self, argument: &TermValue) -> Result<Option<u32>, EvalStop> {
-        history::check_zeta_argument(self.rules.choices.version, argument.exact())?;
+        history::check_zeta_argument(self.rules.choices.zeta_domain, argument.exact())?;
         let integer =
             argument.exact().filter(|value| value.is_integer()).and_then(|value| value.numer().to_u32());
         Ok(integer.filter(|integer| *integer >= 2))
     }
 
-    /// Applies a function of one argument, which is enclosed or gives no exact value.
+    /// Applies a function of one argument, if the argument or the result is not exact.
     fn call_enclosed(&mut self, function: Function, argument: TermValue) -> Result<StackValue, EvalStop> {
         let term = self.enclosed(argument)?;
         let name = function.name();
@@ -400,18 +404,18 @@ impl<'c> Arithmetic<'c> {
             }
             Function::PrimePi => {
                 let floor = self.round_to_integer(name, &term, false)?;
-                if self.rules.choices.version.dialect().has_general_rewrites() {
-                    return self.count_primes(floor.into());
+                if !self.rules.choices.prices_prime_pi_by_floor {
+                    return history::count_primes(&mut self.work, floor);
                 }
-                exact_function::call(&mut self.work, function, &[floor.into()])?.ok_or_else(malformed)?.into()
+                self.count_primes(floor.into())?
             }
             Function::Sqrt => term.then(EnclosedStep::Function(function, 2)).into(),
             _ => term.then(EnclosedStep::Function(function, 0)).into(),
         })
     }
 
-    /// Returns the minimum or maximum of two values, of which at least one is enclosed. It is exact if the exact
-    /// one evidently wins.
+    /// Returns the minimum or maximum of two values, of which at least one is enclosed. If one is exact and the lowest
+    /// precision orders the two, the result is the winning operand itself.
     fn extreme(
         &mut self,
         operation: IntervalOp,
@@ -441,15 +445,15 @@ impl<'c> Arithmetic<'c> {
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
         };
 
-        let settled_bits_max =
-            history::settled_bits_max(self.rules.choices.version, bits_max).unwrap_or(SEPARATION_BITS_MAX);
-        let further = self.work.attempt(ROUNDING_SHARES, |work| {
-            round_within(work, term, name, is_ceiling, last_bits, settled_bits_max)
-        })?;
-        match further {
-            Some(RoundingResult::Integer(value)) => Ok(value),
-            _ => Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits)),
+        let sharpen = |work: &mut WorkBudget<'_>| {
+            round_within(work, term, name, is_ceiling, last_bits, SEPARATION_BITS_MAX)
+        };
+        if self.rules.choices.sharpens_roundings
+            && let Some(RoundingResult::Integer(value)) = self.work.attempt(ROUNDING_SHARES, sharpen)?
+        {
+            return Ok(value);
         }
+        Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits))
     }
 }
 

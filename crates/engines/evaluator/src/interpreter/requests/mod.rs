@@ -308,7 +308,8 @@ impl<'a> LineRequests<'a> {
         } else {
             exceeds(2) && candidate.progress.points >= SAMPLED_POINTS_MIN
         };
-        let is_long_count = candidate.site.reducer == Reducer::Count
+        let is_long_count = self.rules.choices.requests_counts_early
+            && candidate.site.reducer == Reducer::Count
             && candidate.site.header.recurrence.is_none()
             && exceeds(1)
             && candidate.progress.points >= TRIED_POINTS_MIN
@@ -318,8 +319,8 @@ impl<'a> LineRequests<'a> {
                 // A scan rounds fractions, and limits a product more tightly.
                 let is_lossless = !scan.has_fractions && scan.goal != Goal::Product;
                 (scan.passes() == Passes::RunningSums
-                    && (is_lossless || !self.rules.choices.version.has_lazy_sums()))
-                    || (is_long_count && scan.dialect.has_general_rewrites())
+                    && (is_lossless || !self.rules.choices.keeps_lossy_sums_in_place))
+                    || is_long_count
                     || (is_long
                         && (scan.header.recurrence.is_none() || !candidate.site.reducer.stops_early()))
             };

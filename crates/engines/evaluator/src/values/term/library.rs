@@ -1,6 +1,6 @@
 //! Applies the functions of the [library](expression::library), and recognises their exact values.
 
-use analysis::{Methods, Problem};
+use analysis::Problem;
 use expression::{
     BinaryOperator::{Add, Divide, Multiply},
     Function,
@@ -10,21 +10,17 @@ use super::{Arithmetic, Lifting, complex::exact_real};
 use crate::{
     budget::work::EvalStop,
     reals::enclosed::{EnclosureResult, PRECISION_BITS_FIRST, enclose},
-    values::{
-        history,
-        value::{ComplexValue, StackValue, TermValue},
-    },
+    values::value::{ComplexValue, StackValue, TermValue},
 };
 
 /// A value of `beta` with more factors is enclosed.
 const BETA_FACTORS_MAX: u32 = 2_000;
 
 impl Arithmetic<'_> {
-    /// From version 9 of answers on, `bessel_j` goes with its relatives.
+    /// `bessel_j` is not in the library, but is evaluated like the other Bessel functions there.
     pub(super) fn is_like_library(&self, function: Function) -> bool {
         matches!(function, Function::Library(_))
-            || (function == Function::BesselJ
-                && history::analysis_methods(self.rules.choices.version) == Methods::Newest)
+            || (function == Function::BesselJ && self.rules.choices.has_library_bessel_j)
     }
 
     pub(super) fn library_call(

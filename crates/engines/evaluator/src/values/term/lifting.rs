@@ -192,7 +192,7 @@ impl Arithmetic<'_> {
         operands: Vec<StackValue>,
     ) -> Result<StackValue, EvalStop> {
         let operands: Vec<_> = operands.into_iter().map(StackValue::into_term).collect();
-        if self.rules.choices.version.dialect().has_general_binomials()
+        if self.rules.choices.sums_finite_series
             && let Some(sum) = self.finite_series(upper, &operands)?
         {
             return Ok(sum.into());
