@@ -30,7 +30,7 @@ impl Default for ScanCache {
 }
 
 impl ScanCache {
-    /// Returns the memory beyond which so many threads gain little.
+    /// Returns the size beyond which a cache for `threads` threads gains little.
     #[must_use]
     pub fn bytes_max(threads: NonZeroUsize) -> u64 {
         SHARED_BYTES + THREAD_BYTES * threads.get() as u64

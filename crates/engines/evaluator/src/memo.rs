@@ -27,7 +27,7 @@ pub(crate) trait MemoPage: Any + Debug + Send + Sync {
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PagePlace {
-    /// Covers all that the pages depend on, apart from the key.
+    /// A digest of everything that the pages depend on, apart from the key.
     pub(crate) table: Digest,
     pub(crate) key: Vec<i128>,
     pub(crate) index: u64,

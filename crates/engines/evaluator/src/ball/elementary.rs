@@ -10,7 +10,7 @@ use std::{
 
 use super::{Ball, ROUNDING, ROUNDOFF, larger, nearest, power_of_two, smaller};
 
-/// ln 2 and π/2 exceed their doubles by these, to within 2^-107.
+/// The differences between ln 2 and π/2 and their doubles, to within 2^-107.
 const LN_2_REST: f64 = 2.319_046_813_846_299_6e-17;
 const HALF_PI_REST: f64 = 6.123_233_995_736_766e-17;
 /// `li` takes numbers whose logarithm is at most this.
@@ -118,7 +118,7 @@ impl Ball {
             .valid_if((self.radius <= 1.0) & (self.middle > -1e6) & (self.middle < 700.0))
     }
 
-    /// Returns the sine of the ball plus so many right angles. The middle is k π/2 + r with |r| below 0.8.
+    /// Returns the sine of the ball plus `right_angles` times π/2. The middle is k π/2 + r with |r| below 0.8.
     ///
     /// r has an error below 1.7 u, and none if k is 0. Each series has one below 2.5 u |r| before its last rounding. Exact
     /// arithmetic takes the slope to be 1, so this does too.
@@ -211,7 +211,7 @@ impl Ball {
         ((self.middle - integer.middle).abs() <= self.radius).then_some(integer)
     }
 
-    /// Returns whether all three are exact, and this is `base` to the `exponent`.
+    /// Returns whether all three balls are exact, and `self` equals `base` to the power `exponent`.
     #[cold]
     fn is_power(self, base: Self, exponent: Self) -> bool {
         let [power, base, exponent] = [self, base, exponent].map(Self::integer);

@@ -35,7 +35,7 @@ pub use self::{elementary::LI_LOGARITHM_MAX, precise::size_word};
 /// The u of the proofs.
 const ROUNDOFF: f64 = power_of_two(-53);
 const SLACK: f64 = 1.0 + 32.0 * ROUNDOFF;
-/// Its square is no subnormal number, which would be slow.
+/// The square of this radius is not subnormal. Subnormal numbers are slow.
 const RADIUS_MIN: f64 = power_of_two(-500);
 /// A middle is 0 or has a magnitude between these, so no product or quotient of two middles underflows.
 const MAGNITUDE_MIN: f64 = power_of_two(-400);
@@ -263,7 +263,7 @@ impl Ball {
         }
     }
 
-    /// Is settled if the value is an exact integer.
+    /// The result is settled only if the value is an exact integer.
     #[inline(always)]
     pub fn integer(self) -> Decision {
         Decision { value: nearest(self.middle).1, is_settled: self.is_exact() }

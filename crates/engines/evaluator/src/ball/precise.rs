@@ -35,7 +35,7 @@ impl Ball {
     }
 }
 
-/// Returns the word by which a checksum knows two sides. Their *size* is `|left| + |right| + 2^-300`, times the double
+/// Returns the word that a checksum absorbs for two sides. Their *size* is `|left| + |right| + 2^-300`, times the double
 /// nearest to 0.9128734650192837. If that is 2^e (1 + f) with f from 0 to below 1, the word is `1024 (e + 1023 + f)`,
 /// rounded down.
 pub fn size_word(left: &Float, right: &Float) -> i64 {

@@ -3,15 +3,15 @@
 //! An evaluation pays once for each page that it asks about, and once for each *region*. A region costs one count of the
 //! primes, and is so long that sieving all of it takes no longer. No question costs more than it would alone.
 //!
-//! The points of a scan go on from each other, but no point's charge may depend on another. So each has some free work.
+//! The points of a scan share their pages, but no point's charge may depend on another point. So each point has some free work.
 
 use wire::limits::WORK_UNITS_MAX;
 
 use super::{count::count_units, page::PAGE_NUMBERS, question::RankQuestion};
 
-/// After so many pages and regions an evaluation pays anew, since a worker may hold no more.
+/// An evaluation that has paid for this many pages and regions pays for each again, since a worker may keep no more.
 pub(super) const PAID_MAX: usize = 1 << 10;
-/// These tell the keys of regions, and those for `prime`. The other bits are the first number of a page or a region.
+/// These flags mark the keys of regions, and the keys for `prime`. The other bits are the first number of a page or a region.
 const REGION_FLAG: u64 = 1;
 const NTH_FLAG: u64 = 2;
 

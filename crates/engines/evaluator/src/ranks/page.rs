@@ -4,11 +4,11 @@
 use super::question::RankQuestion;
 
 pub(super) const PAGE_NUMBERS: u64 = 1 << 18;
-/// A word has a bit for each odd one of this many numbers.
+/// The numbers that one word covers. It has a bit for each odd number.
 const WORD_NUMBERS: u64 = 128;
 pub(super) const PAGE_WORDS: usize = (PAGE_NUMBERS / WORD_NUMBERS) as usize;
 pub(super) const PAGE_BYTES: usize = 11 * PAGE_WORDS;
-/// A page notes the word of one in so many primes.
+/// The distance between the primes whose word a page notes in `marks`.
 const MARKED_PRIMES: usize = 16;
 
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub(super) struct PrimePage {
     /// The number of primes before the page.
     pub(super) before: u64,
     words: Vec<u64>,
-    /// The page's primes before each word, and before its end.
+    /// The number of the page's primes before each word, and before its end.
     counts: Vec<u16>,
     marks: Vec<u16>,
 }

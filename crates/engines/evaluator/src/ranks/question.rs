@@ -25,7 +25,7 @@ impl RankQuestion {
         }
     }
 
-    /// Returns roughly the number that it is about.
+    /// Returns x, or an estimate of the n-th prime.
     #[inline]
     pub(super) fn size(self) -> u64 {
         match self {

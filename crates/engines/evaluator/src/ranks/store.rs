@@ -21,14 +21,14 @@ use super::{
 };
 use crate::sieve::{BasePrimes, PrimeWindow, Terms};
 
-/// So many new pages are sieved at once.
+/// The number of new pages that are sieved at once.
 const WINDOW_PAGES: u64 = 16;
 const MILESTONES_MAX: usize = 1 << 16;
 const THREAD_PAGES: usize = 61;
 
 static STORES: AtomicU64 = AtomicU64::new(0);
 
-/// A page, after the number of its store.
+/// The number of a store, and one of its pages.
 type ThreadPage = Option<(u64, Arc<PrimePage>)>;
 
 thread_local! {
@@ -38,7 +38,7 @@ thread_local! {
 
 #[derive(Debug)]
 pub(crate) struct PrimeRanks {
-    /// No other store has it.
+    /// Identifies this store in the threads' caches.
     number: u64,
     pages_max: usize,
     base: BasePrimes,
@@ -47,9 +47,9 @@ pub(crate) struct PrimeRanks {
 
 #[derive(Debug, Default)]
 struct KnownRanks {
-    /// The number of primes before a page, by its index.
+    /// Maps the index of a page to the number of primes before it.
     milestones: BTreeMap<u64, u64>,
-    /// By the number of primes before them.
+    /// The key of a page is the number of primes before it.
     pages: BTreeMap<u64, Arc<PrimePage>>,
     /// The keys of the pages, the oldest first.
     ages: VecDeque<u64>,
@@ -62,7 +62,7 @@ struct Milestone {
 }
 
 impl PrimeRanks {
-    /// However few the bytes, it holds the pages that one evaluation has paid for. Otherwise a runaway value would take hours.
+    /// Even the smallest store keeps all pages that one evaluation has paid for. Otherwise it would sieve them again for hours.
     pub(crate) fn within(bytes: usize) -> Self {
         Self {
             number: STORES.fetch_add(1, Ordering::Relaxed),

@@ -12,7 +12,7 @@ use super::terms::{Terms, lack};
 
 /// The prime powers that divide this are sieved for one period, which is then copied.
 const PERIOD: usize = 16 * 9 * 5 * 7;
-/// The square of a prime adds this to the count of `Moebius`. No term has so many distinct prime factors, or squares.
+/// The square of a prime adds this to the count of `Moebius`. Every term has fewer distinct prime factors, and fewer squares.
 const SQUARE_COUNT: u16 = 16;
 /// The powers below [`SEGMENTED_END`] go through the window in segments of this length, which fit the first-level cache.
 const SEGMENT_TERMS: usize = 12 << 10;
@@ -25,7 +25,7 @@ pub(crate) enum FactorCount {
     Moebius,
 }
 
-/// What a prime power adds to its multiples.
+/// The amount that a prime power adds to the state of each of its multiples.
 #[derive(Clone, Copy)]
 struct Increment {
     index: usize,
@@ -34,7 +34,7 @@ struct Increment {
 }
 
 impl Increment {
-    /// Adds it, and moves on to the states that follow.
+    /// Adds the amount to the multiples in `states`, and makes `index` relative to the next segment.
     #[inline]
     fn add_to(&mut self, states: &mut [u16]) {
         let mut index = self.index;
@@ -89,7 +89,7 @@ pub(crate) fn count_factors(function: FactorCount, terms: Terms, primes: &[u32])
 
 /// The prime powers that have a multiple among the terms.
 struct Increments {
-    /// Those below [`SEGMENTED_END`].
+    /// The powers below [`SEGMENTED_END`].
     small: Vec<Increment>,
     large: Vec<Increment>,
 }

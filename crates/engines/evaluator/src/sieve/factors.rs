@@ -1,4 +1,4 @@
-//! Makes the window of a function that factors.
+//! Sieves the values of a function that depends on the prime factors, such as `sigma`.
 
 use arithmetic::control::{Cancelled, Control};
 

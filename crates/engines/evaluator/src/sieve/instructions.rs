@@ -1,6 +1,6 @@
 //! Lets the loops of the sieve use the newer instructions of this CPU.
 
-/// Only the code that is inlined into `run` gains.
+/// Only code that is inlined into `run` can use those instructions.
 #[inline]
 pub(crate) fn with_newer_instructions<T>(run: impl FnOnce() -> T) -> T {
     #[cfg(target_arch = "x86_64")]

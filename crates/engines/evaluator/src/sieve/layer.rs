@@ -31,13 +31,13 @@ const BUCKET_MULTIPLES: usize = 1 << 12;
 pub(crate) struct FarLayer {
     pub(crate) terms: Terms,
     wheel: Wheel,
-    /// Each is empty until its first use.
+    /// A segment is empty until its first use.
     segments: Vec<Mutex<Vec<u8>>>,
     /// The stretches of the sieving primes, and how many of them threads have taken and finished.
     stretches: Vec<Range<u64>>,
     taken: AtomicUsize,
     finished: AtomicUsize,
-    /// A thread holds it for reading while it has unfinished stretches.
+    /// A thread holds this lock for reading while it has unfinished stretches.
     sieving: RwLock<()>,
 }
 

@@ -1,8 +1,8 @@
 //! Sieves a *window* of an arithmetic progression: for its primes (`primes`), for the number of prime factors of each term
 //! (`counts`), or for a multiplicative function (`products`).
 //!
-//! Far out, many windows of primes share a `layer`, which their largest sieving primes have passed. `store` keeps all that
-//! outlives a chunk.
+//! Far out, many windows of primes share a `layer`, which their largest sieving primes have passed. `store` keeps the
+//! windows and layers for later chunks.
 #![expect(clippy::inline_always, reason = "inlined code takes the instruction set of its caller")]
 
 mod base_primes;

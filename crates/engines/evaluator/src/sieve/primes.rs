@@ -10,7 +10,7 @@ const WORD_BITS: usize = u64::BITS as usize;
 /// A bit for each term, which is set unless a sieving prime is a proper divisor of it.
 #[derive(Debug)]
 pub(crate) struct PrimeWindow {
-    /// They are odd and above 1.
+    /// The terms are odd and above 1.
     pub(crate) terms: Terms,
     /// Whether each term whose bit is set is prime.
     pub(crate) is_complete: bool,
@@ -52,7 +52,7 @@ impl PrimeWindow {
         &self.words
     }
 
-    /// Returns those of `indices` whose bits are set.
+    /// Returns the `indices` whose bits are set.
     #[inline]
     pub(crate) fn ascending(&self, indices: Range<usize>) -> impl Iterator<Item = usize> {
         let mut word = indices.start / WORD_BITS;

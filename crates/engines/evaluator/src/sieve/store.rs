@@ -1,4 +1,4 @@
-//! Keeps the sieving primes, and the windows and layers that reach beyond the chunk that has made them.
+//! Keeps the sieving primes, and the windows and layers that later chunks can use.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64};
 
@@ -16,13 +16,13 @@ pub(crate) struct SieveStore {
     pub(crate) records: Shelf<CallRecord>,
 }
 
-/// How much a call has been used along one row.
+/// Counts the points at which one sieved call was used along one row.
 #[derive(Debug, Default)]
 pub(crate) struct CallRecord {
-    /// A hash of both. A collision affects only the speed.
+    /// A hash of the call and the row. A collision affects only the speed.
     pub(crate) key: u64,
     pub(crate) passed_points: AtomicU64,
-    /// What has been sieved ahead for it has paid off once it has passed so many points.
+    /// The value of `passed_points` at which the sieving ahead has paid off.
     pub(crate) owed_points: AtomicU64,
 }
 

@@ -99,7 +99,7 @@ fn suits_doubles(value: u64, divisor: u64) -> bool {
 #[inline]
 #[expect(clippy::cast_precision_loss, reason = "the error is corrected")]
 fn remainder_by_doubles(value: u64, divisor: u64) -> u64 {
-    /// The doubles from here to twice as much are the integers.
+    /// The doubles from 2^52 to 2^53 are exactly the integers, so adding this rounds to an integer.
     const ROUNDER: f64 = (1_u64 << 52) as f64;
     let divisor = divisor.cast_signed();
     let quotient = 2.0 * (value >> 1).cast_signed() as f64 / divisor as f64;

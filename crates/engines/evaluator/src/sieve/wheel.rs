@@ -26,9 +26,9 @@ const PERIOD_MAX: usize = 15;
 /// Lays out a stretch of a progression in bytes. Two stretches agree on where a byte begins.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Wheel {
-    /// From the beginning of the first byte to the end of the stretch.
+    /// The terms from the beginning of the first byte to the end of the stretch.
     pub(super) terms: Terms,
-    /// So many of those precede the stretch.
+    /// The number of those terms that precede the stretch.
     skipped: usize,
     period: usize,
     spokes: [usize; 8],
@@ -45,8 +45,8 @@ struct Turn {
     offsets: [u32; 8],
 }
 
-/// For the remainders of a prime and of its first multiple by the period, the number of steps from there to each spoke, and
-/// the whole periods to which the remainders then add up.
+/// A table by two remainders modulo the period: that of a prime, and that of its first multiple. An entry has two numbers
+/// for each spoke: the steps from the first multiple to that spoke, and the whole periods that the remainders add up to.
 type SpokeSteps<const PERIOD: usize> = [[[[u8; 8]; 2]; PERIOD]; PERIOD];
 
 /// Calls a method with the wheel's period as a constant, which is quick to divide by.
@@ -177,7 +177,7 @@ impl Wheel {
         });
     }
 
-    /// Passes on the multiples of primes above 5, in groups. Each is its byte times 256, plus the mask of its bit.
+    /// Reports the multiples of primes above 5, in groups. A multiple is encoded as 256 times its byte plus its bit mask.
     pub(super) fn for_each_multiple(&self, primes: &[u32], found: impl FnMut(&[u64])) {
         with_period!(self.visit(primes, found));
     }
@@ -218,11 +218,11 @@ impl Wheel {
             periods[byte] = periods[byte & (byte - 1)] | 1 << self.spokes[byte.trailing_zeros() as usize];
         }
         let length = (self.terms.length - self.skipped).div_ceil(64);
-        // Each 64 bytes give as many words as a period has terms.
+        // 64 bytes expand to `PERIOD` words.
         let mut words = vec![0_u64; (length + 1).next_multiple_of(PERIOD)];
         bytes.resize(words.len() / PERIOD * 64, 0);
         for (bytes, words) in bytes.as_chunks::<64>().0.iter().zip(words.as_chunks_mut::<PERIOD>().0) {
-            // Eight bytes give as many bytes as a period has terms. The next eight overwrite the zeros behind those.
+            // Eight bytes expand to `PERIOD` bytes and some zeros, which the next group overwrites.
             let mut spread = [0; 7 * PERIOD_MAX + size_of::<u128>()];
             for (number, eight) in bytes.as_chunks::<8>().0.iter().enumerate() {
                 let half = |four: &[u8]| {

@@ -113,7 +113,7 @@ fn rho(modulus: &Modulus, increment: u64) -> u64 {
     }
 }
 
-/// The values of a variable that follow from the factors of a number.
+/// A list that is derived from the factors of a number, and that a variable can run over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum FactorList {
     Divisors,
@@ -121,7 +121,7 @@ pub enum FactorList {
 }
 
 impl FactorList {
-    /// Appends those of the positive `n`, ascending.
+    /// Appends the list for the positive `n`, ascending.
     pub(crate) fn append(self, n: u64, values: &mut Vec<u64>) {
         if self == Self::PrimeFactors {
             return for_each_prime_power(n, &mut |prime, _| values.push(prime));

@@ -1,6 +1,6 @@
 //! Keeps a table of the numbers of partitions that fit a word.
 
-/// The table has the numbers below this.
+/// The table has p(n) for every n below this.
 const TABLE_END: usize = 1401;
 
 /// By Euler's pentagonal number theorem, p(n) sums p(n - k (3k - 1) / 2) and p(n - k (3k + 1) / 2) over all k from 1 on,
@@ -21,7 +21,7 @@ static PARTITIONS: [i128; TABLE_END] = {
     table
 };
 
-/// A negative number has none.
+/// A negative number has no partition.
 pub(super) fn partitions(n: i128) -> Option<i128> {
     if n < 0 { Some(0) } else { PARTITIONS.get(usize::try_from(n).ok()?).copied() }
 }

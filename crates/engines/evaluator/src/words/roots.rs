@@ -1,6 +1,6 @@
 //! Computes integer roots and logarithms of words, and recognises powers.
 
-/// Says of each residue modulo the prime `Q` for which degrees below 16 it is a power. Where a degree k divides Q - 1,
+/// For each residue modulo the prime `Q`, bit k is set if it is a k-th power, for k below 16. Where a degree k divides Q - 1,
 /// only one residue in k is a k-th power.
 struct PowerResidues<const Q: usize>([u16; Q]);
 

@@ -17,11 +17,11 @@ pub(crate) const SIEVE_PRIMES: u32 = 1_077_871;
 pub(super) const TRIAL_END: u64 = SIEVE_END.isqrt();
 const SEGMENT_NUMBERS: usize = 1 << 18;
 const SEGMENTS: usize = (1 << SIEVE_BITS) / SEGMENT_NUMBERS;
-/// A word has a bit for each odd one of this many numbers.
+/// The numbers that one word covers. It has a bit for each odd number.
 const WORD_NUMBERS: usize = 128;
 const SEGMENT_WORDS: usize = SEGMENT_NUMBERS / WORD_NUMBERS;
 
-/// An odd prime p that divides without a division. Multiplication by 1/p modulo 2^64 permutes the words, and takes the
+/// An odd prime p, prepared for a test of divisibility that needs no division. Multiplication by 1/p modulo 2^64 permutes the words, and takes the
 /// multiples of p to their quotients, so it takes all other words to larger values.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct TrialDivisor {

@@ -9,7 +9,7 @@ use expression::Function;
 pub const STEP_UNITS: u64 = 10;
 /// The cost of one turn of a reducer or an iteration, apart from its filter, condition and body.
 pub const TURN_UNITS: u64 = 20;
-/// Reading the value of a loop from a table costs as much as its turns do, up to this.
+/// The limit on the cost of reading a loop's value from a table. Below it, the read costs as much as the loop's turns.
 pub const TABLE_READ_UNITS_MAX: u64 = 200;
 /// Integers of up to this many bits are *wide*.
 pub const WIDE_BITS_MAX: u32 = 1024;
