@@ -84,7 +84,7 @@ pub struct Choices {
     pub(crate) running_sums: RunningSums,
     /// A costly point among cheap ones gets a larger budget.
     pub(crate) raises_point_budgets: bool,
-    /// Lines are compared with the reference.
+    /// Lines are compared with the reference. That needs answers that name their counterexample.
     pub(crate) compares_lines: bool,
 }
 

@@ -1,91 +1,152 @@
-//! Keeps the comparisons of each thread within a share of its time, and draws their random numbers.
-//!
-//! A thread earns its allowance as time passes, and pays for each comparison afterwards. A costly point thus leaves a
-//! debt, which later time repays.
+//! Decides how many points are compared, and draws them.
 
 use std::{
     cell::Cell,
     hash::{BuildHasher, RandomState},
-    time::Instant,
+    sync::{Arc, Mutex, PoisonError},
+    time::{Duration, Instant},
 };
 
-/// The time that passes for each unit of time that a thread may spend.
+/// A thread may spend one in this many nanoseconds on comparisons.
 const TIME_PER_ALLOWANCE: i64 = 100;
-/// A new or idle thread has this much. It buys a short statement about a thousand points, and delays it little.
+/// The balance of a new or idle thread. It pays for about a thousand points of a short statement.
 const SAVED_NS_MAX: i64 = 2_000_000;
+/// The usual cost of comparing a point.
+pub(super) const POINT_NS: u64 = 2_000;
 /// A thread in debt skips fewer than this many calls before it reads the clock again.
 const SKIPPED_CALLS_BOUND: u64 = 128;
-/// The same for a thread with an allowance.
+/// The same bound for a thread with a positive balance.
 const SAMPLED_CALLS_BOUND: u64 = 8;
 
-/// The work for a point, or for an expression of a batch, beyond which it is not compared. It takes about 20 ms.
+/// A point or a line is not compared if it needs more work than this, which takes about 20 ms.
 pub(super) const POINT_UNITS_MAX: u64 = 20_000_000;
 /// Replaces that limit for the few points that a task compares although its thread is in debt.
 pub(super) const INDEBTED_POINT_UNITS_MAX: u64 = 200_000;
 
 thread_local! {
-    static BALANCE_NS: Cell<i64> = const { Cell::new(SAVED_NS_MAX) };
-    static EARNED_AT: Cell<Option<Instant>> = const { Cell::new(None) };
-    /// The balance of the allowance that is not in use, and when it was earned.
-    static OTHER_ALLOWANCE: Cell<(i64, Option<Instant>)> = const { Cell::new((SAVED_NS_MAX, None)) };
-    static SKIPPED_CALLS: Cell<u64> = const { Cell::new(0) };
-    /// The system's random source seeds it.
-    static RANDOM_STATE: Cell<u64> = Cell::new(RandomState::new().hash_one(0));
+    static THREAD_ACCOUNT: Account = Account::new(SAVED_NS_MAX, RandomState::new().hash_one(0));
 }
 
-/// Returns what this thread may spend now. It is negative while the thread is in debt.
-pub(super) fn balance_ns() -> i64 {
-    let now = Instant::now();
-    let passed_ns = EARNED_AT.replace(Some(now)).map_or(0, |earlier| nanoseconds(now - earlier));
-    BALANCE_NS.set((BALANCE_NS.get() + passed_ns / TIME_PER_ALLOWANCE).min(SAVED_NS_MAX));
-    BALANCE_NS.get()
+/// The time that may be spent on comparisons.
+///
+/// By default, each thread earns a share of the time that passes, from task to task. It pays for a comparison afterwards,
+/// so a costly point leaves a debt.
+#[derive(Debug, Clone, Default)]
+pub struct Allowance {
+    /// Replaces the accounts of the threads.
+    fixed: Option<Arc<Mutex<Account>>>,
+    is_for_terms: bool,
 }
 
-/// Runs `comparison`, and pays `times` times for it.
-pub(super) fn paying<T>(times: i64, comparison: impl FnOnce() -> T) -> T {
-    let began = Instant::now();
-    let result = comparison();
-    let cost_ns = nanoseconds(began.elapsed()).saturating_mul(times);
-    // A suspended machine would leave a debt of hours.
-    BALANCE_NS.set(BALANCE_NS.get() - cost_ns.min(2 * POINT_UNITS_MAX.cast_signed()));
-    result
+#[derive(Debug)]
+struct Account {
+    /// The balances for points and for terms.
+    balances: [Balance; 2],
+    skipped_calls: Cell<u64>,
+    random_state: Cell<u64>,
+    comparisons: Cell<u64>,
 }
 
-/// Runs `scan` with a second allowance. The terms of running sums have it, since the costly points that read those sums
-/// would leave them nothing.
-pub(super) fn with_second_allowance<T>(scan: impl FnOnce() -> T) -> T {
-    let swap = || {
-        let (balance_ns, earned_at) = OTHER_ALLOWANCE.replace((BALANCE_NS.get(), EARNED_AT.get()));
-        BALANCE_NS.set(balance_ns);
-        EARNED_AT.set(earned_at);
-    };
-    swap();
-    let result = scan();
-    swap();
-    result
+#[derive(Debug)]
+struct Balance {
+    ns: Cell<i64>,
+    earned_at: Cell<Option<Instant>>,
 }
 
-/// Returns whether to compare the result of a call that takes too little time to read the clock for it.
-#[inline]
-pub(super) fn is_call_drawn() -> bool {
-    if let Some(left) = SKIPPED_CALLS.get().checked_sub(1) {
-        SKIPPED_CALLS.set(left);
-        return false;
+impl Account {
+    fn new(balance_ns: i64, seed: u64) -> Self {
+        Self {
+            balances: [(); 2].map(|()| Balance { ns: balance_ns.into(), earned_at: Cell::default() }),
+            skipped_calls: Cell::default(),
+            random_state: seed.into(),
+            comparisons: Cell::default(),
+        }
     }
-    let has_allowance = balance_ns() > 0;
-    SKIPPED_CALLS.set(random_below(if has_allowance { SAMPLED_CALLS_BOUND } else { SKIPPED_CALLS_BOUND }));
-    has_allowance
 }
 
-/// `bound` is positive.
-pub(super) fn random_below(bound: u64) -> u64 {
-    RANDOM_STATE.set(RANDOM_STATE.get().wrapping_add(1));
-    scrambled(RANDOM_STATE.get()) % bound
-}
+impl Allowance {
+    /// Returns an allowance that pays for `points` comparisons, and reads no clock.
+    #[must_use]
+    pub fn fixed(points: u32, seed: u64) -> Self {
+        let account = Account::new(i64::from(points) * POINT_NS.cast_signed(), seed);
+        Self { fixed: Some(Arc::new(Mutex::new(account))), is_for_terms: false }
+    }
 
-/// Like [`random_below`], for an index.
-pub(super) fn random_index<T: TryInto<u64> + TryFrom<u64> + Default>(length: T) -> T {
-    T::try_from(random_below(length.try_into().unwrap_or(1))).unwrap_or_default()
+    /// Returns the number of comparisons that this allowance, or by default this thread, has paid for.
+    #[must_use]
+    pub fn comparisons(&self) -> u64 {
+        self.account(|account| account.comparisons.get())
+    }
+
+    /// Returns the separate allowance for the terms of running sums and tables. The costly points that read those terms
+    /// would leave nothing for them.
+    pub(super) fn for_terms(&self) -> Self {
+        Self { is_for_terms: true, ..self.clone() }
+    }
+
+    /// Returns what may be spent now. A debt is negative.
+    pub(super) fn balance_ns(&self) -> i64 {
+        self.account(|account| {
+            let Balance { ns, earned_at } = &account.balances[usize::from(self.is_for_terms)];
+            if self.fixed.is_none() {
+                let now = Instant::now();
+                let passed_ns = earned_at.replace(Some(now)).map_or(0, |earlier| nanoseconds(now - earlier));
+                ns.set((ns.get() + passed_ns / TIME_PER_ALLOWANCE).min(SAVED_NS_MAX));
+            }
+            ns.get()
+        })
+    }
+
+    /// Runs `comparison`, and pays its cost multiplied by `price`.
+    pub(super) fn paying<T>(&self, price: i64, comparison: impl FnOnce() -> T) -> T {
+        let began = self.fixed.is_none().then(Instant::now);
+        let result = comparison();
+        let cost_ns = began.map_or(POINT_NS.cast_signed(), |began| nanoseconds(began.elapsed()));
+        // A suspended machine would leave a debt of hours.
+        let paid_ns = cost_ns.saturating_mul(price).min(2 * POINT_UNITS_MAX.cast_signed());
+        self.account(|account| {
+            account.balances[usize::from(self.is_for_terms)].ns.update(|ns| ns - paid_ns);
+            account.comparisons.update(|count| count + 1);
+        });
+        result
+    }
+
+    /// Returns whether to compare the result of a call. Most calls are too short to read the clock for each.
+    #[inline]
+    pub(super) fn is_call_drawn(&self) -> bool {
+        let skipped = self.account(|account| {
+            account.skipped_calls.get().checked_sub(1).inspect(|left| account.skipped_calls.set(*left))
+        });
+        skipped.is_none() && self.draw_call()
+    }
+
+    #[cold]
+    fn draw_call(&self) -> bool {
+        let has_balance = self.balance_ns() > 0;
+        let skipped = self.random_below(if has_balance { SAMPLED_CALLS_BOUND } else { SKIPPED_CALLS_BOUND });
+        self.account(|account| account.skipped_calls.set(skipped));
+        has_balance
+    }
+
+    /// `bound` is positive.
+    pub(super) fn random_below(&self, bound: u64) -> u64 {
+        let state =
+            self.account(|account| account.random_state.replace(account.random_state.get().wrapping_add(1)));
+        scrambled(state) % bound
+    }
+
+    /// Like [`Self::random_below`], for an index.
+    pub(super) fn random_index<T: TryInto<u64> + TryFrom<u64> + Default>(&self, length: T) -> T {
+        T::try_from(self.random_below(length.try_into().unwrap_or(1))).unwrap_or_default()
+    }
+
+    #[inline]
+    fn account<T>(&self, read: impl FnOnce(&Account) -> T) -> T {
+        match &self.fixed {
+            None => THREAD_ACCOUNT.with(read),
+            Some(account) => read(&account.lock().unwrap_or_else(PoisonError::into_inner)),
+        }
+    }
 }
 
 /// Maps consecutive numbers to numbers that look independent.
@@ -97,6 +158,6 @@ pub(super) fn scrambled(number: u64) -> u64 {
     })
 }
 
-fn nanoseconds(time: std::time::Duration) -> i64 {
+fn nanoseconds(time: Duration) -> i64 {
     i64::try_from(time.as_nanos()).unwrap_or(i64::MAX)
 }

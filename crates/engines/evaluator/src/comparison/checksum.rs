@@ -1,4 +1,4 @@
-//! Derives the checksum of a point from what the reference has met there.
+//! Derives the checksum of a point from the values that the reference has computed there.
 
 use std::collections::BTreeSet;
 

@@ -15,10 +15,10 @@ use reference::{Evaluation, Stop, Value};
 use rug::Rational;
 
 use super::{
-    allowance::{self, INDEBTED_POINT_UNITS_MAX, POINT_UNITS_MAX},
+    allowance::{INDEBTED_POINT_UNITS_MAX, POINT_UNITS_MAX},
     running::SumsAt,
     subject::{Contrast, Contribution, FastPoint, Subject},
-    task::{Choice, Comparison},
+    task::{Comparison, Sample},
     written::value_of,
 };
 use crate::{
@@ -34,7 +34,8 @@ use crate::{
 pub(crate) struct ComparedEvaluator<'s> {
     exact: PointEvaluator<'s>,
     subject: Option<Arc<Subject>>,
-    /// Whether the next point is compared in any case: the first one, and the one whose running sums show a step.
+    /// Whether the next point is compared in any case. That holds for the first point, and with running sums for the
+    /// point after a compared one, whose sums must differ by one term.
     owes_point: AtomicBool,
     /// The running sums at the last point that was compared.
     earlier: Mutex<Option<SumsAt>>,
@@ -93,11 +94,11 @@ impl<'s> ComparedEvaluator<'s> {
     /// Returns the subject if a call for `point` is to be compared.
     #[inline]
     fn drawn(&self, point: &[i128]) -> Option<&Subject> {
-        self.subject.as_deref().filter(|subject| match subject.comparison.choice() {
-            Choice::Random => allowance::is_call_drawn(),
-            Choice::Every => true,
-            Choice::Many => subject.comparison.has_time(),
-            Choice::At(_) => subject.repeated_point() == Some(point),
+        self.subject.as_deref().filter(|subject| match subject.comparison.sample() {
+            Sample::Random(allowance) => allowance.is_call_drawn(),
+            Sample::Every => true,
+            Sample::Many => subject.comparison.has_time(),
+            Sample::At(_) => subject.repeated_point() == Some(point),
         })
     }
 
@@ -110,7 +111,11 @@ impl<'s> ComparedEvaluator<'s> {
         }
         let subject = self.subject.as_deref().filter(|_| self.owes_point.load(Ordering::Relaxed))?;
         self.owes_point.store(false, Ordering::Relaxed);
-        let units = if allowance::balance_ns() > 0 { POINT_UNITS_MAX } else { INDEBTED_POINT_UNITS_MAX };
+        let units = if subject.comparison.allowance.balance_ns() > 0 {
+            POINT_UNITS_MAX
+        } else {
+            INDEBTED_POINT_UNITS_MAX
+        };
         (!subject.comparison.is_repeated()).then_some((subject, units))
     }
 
@@ -250,7 +255,7 @@ fn compare(
     units: u64,
     contrast: impl FnOnce(&mut Evaluation<'_>) -> Option<Contrast>,
 ) -> Result<(), Cancelled> {
-    let contrast = allowance::paying(1, || {
+    let contrast = subject.comparison.allowance.paying(1, || {
         subject.comparison.evaluate(units, |mut evaluation| {
             let variables = point.iter().map(|value| Ok(Value::of(*value)));
             evaluation.restart(subject.constants().iter().cloned().chain(variables));

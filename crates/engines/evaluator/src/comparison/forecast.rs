@@ -11,7 +11,7 @@ use super::{
 
 /// The number of parts of a range. The forecast tries its start, and the end of each part.
 const RANGE_PARTS: u128 = 8;
-/// So many consecutive points are tried at each place, since a filter may reject most.
+/// The number of consecutive points that are tried at each place, since a filter may reject most.
 const TRIED_POINTS: u128 = 64;
 /// A range without an end is tried up to this position.
 const OPEN_POSITIONS: u128 = 1 << 10;

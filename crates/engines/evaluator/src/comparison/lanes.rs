@@ -7,10 +7,10 @@ use job::expressions::ComparedRun;
 use reference::Value;
 
 use super::{
-    allowance::{self, POINT_UNITS_MAX, random_below, random_index},
+    allowance::{Allowance, POINT_NS, POINT_UNITS_MAX},
     running::SumsAt,
     subject::{Contribution, FastPoint, Subject},
-    task::{Choice, ChunkBudget},
+    task::{ChunkBudget, Sample},
 };
 use crate::{
     ball::Ball,
@@ -19,13 +19,11 @@ use crate::{
     routine::PointRun,
 };
 
-/// The part of a chunk's budget for each watched point. The routine shows up to two points for each.
-const WATCHED_POINT_NS: u64 = 2_000;
 /// A short sum is a single chunk, so this limit decides how rare a fault in its terms can be and still be found.
 const WATCHED_POINTS_MAX: u64 = 512;
 /// One in this many draws gives the first point of the chunk, and another gives the last.
 const END_RARITY: u64 = 8;
-/// Replaces [`WATCHED_POINTS_MAX`] for [`Choice::Many`].
+/// Replaces [`WATCHED_POINTS_MAX`] for [`Sample::Many`].
 const MANY_POINTS: u32 = 1 << 17;
 
 impl Subject {
@@ -37,33 +35,23 @@ impl Subject {
         request: LaneRequest<'_>,
         tables: &ScanTables<'_>,
     ) -> Result<LaneResult, Cancelled> {
-        let run = || self.run_and_compare(code, runs, request, tables);
-        if self.has_terms() { allowance::with_second_allowance(run) } else { run() }
-    }
-
-    fn run_and_compare(
-        &self,
-        code: &LaneCode,
-        runs: &[PointRun],
-        request: LaneRequest<'_>,
-        tables: &ScanTables<'_>,
-    ) -> Result<LaneResult, Cancelled> {
+        let allowance = &self.comparison.allowance;
+        let allowance = &if self.has_terms() { allowance.for_terms() } else { allowance.clone() };
         let points: u32 = runs.iter().map(|run| run.length).sum();
         let mut budget = None;
-        let choice = self.comparison.choice();
-        let watched = match choice {
-            Choice::Random => {
-                budget = self.comparison.chunk_budget(self.has_terms()).filter(|_| points > 0);
-                let count = |budget: ChunkBudget| {
-                    (1 + budget.spendable_ns / WATCHED_POINT_NS).min(WATCHED_POINTS_MAX)
-                };
+        let sample = self.comparison.sample();
+        let watched = match sample {
+            Sample::Random(_) => {
+                budget = self.comparison.chunk_budget(allowance, self.has_terms()).filter(|_| points > 0);
+                let count =
+                    |budget: ChunkBudget| (1 + budget.spendable_ns / POINT_NS).min(WATCHED_POINTS_MAX);
                 let count_max = points.div_ceil(self.comparison.draw_spacing);
-                draw(points, budget.map_or(0, count).min(count_max.into()))
+                draw(allowance, points, budget.map_or(0, count).min(count_max.into()))
             }
-            Choice::Many if !self.comparison.has_time() => Vec::new(),
-            Choice::Many if points > MANY_POINTS => draw(points, MANY_POINTS.into()),
-            Choice::Every | Choice::Many => (0..points).collect(),
-            Choice::At(_) => {
+            Sample::Many if !self.comparison.has_time() => Vec::new(),
+            Sample::Many if points > MANY_POINTS => draw(allowance, points, MANY_POINTS.into()),
+            Sample::Every | Sample::Many => (0..points).collect(),
+            Sample::At(_) => {
                 self.repeated_point().and_then(|point| index_of(runs, point)).into_iter().collect()
             }
         };
@@ -81,15 +69,15 @@ impl Subject {
         // A sieve has rejected these.
         let rejected: Vec<u32> = watched.iter().copied().filter(|index| !has_lane(index)).collect();
         seen.extend(rejected.into_iter().map(|index| SeenPoint { index, ..SeenPoint::default() }));
-        if matches!(choice, Choice::At(_)) {
+        if matches!(sample, Sample::At(_)) {
             seen.retain(|point| point.index == watched[0]);
         }
         while !seen.is_empty() {
-            let point = seen.swap_remove(random_index(seen.len()));
+            let point = seen.swap_remove(allowance.random_index(seen.len()));
             let units = budget.map_or(POINT_UNITS_MAX, |budget| budget.point_units);
-            allowance::paying(1, || self.compare_seen(runs, inputs, point, units))?;
-            let is_over = *choice == Choice::Many && !self.comparison.has_time();
-            if is_over || budget.is_some_and(|budget| allowance::balance_ns() <= budget.kept_ns) {
+            allowance.paying(1, || self.compare_seen(runs, inputs, point, units))?;
+            let is_over = matches!(sample, Sample::Many) && !self.comparison.has_time();
+            if is_over || budget.is_some_and(|budget| allowance.balance_ns() <= budget.kept_ns) {
                 break;
             }
         }
@@ -158,11 +146,11 @@ impl Subject {
 }
 
 /// Draws ascending indices of points to watch.
-fn draw(points: u32, count: u64) -> Vec<u32> {
-    let index = |_| match random_below(END_RARITY) {
+fn draw(allowance: &Allowance, points: u32, count: u64) -> Vec<u32> {
+    let index = |_| match allowance.random_below(END_RARITY) {
         0 => 0,
         1 => points - 1,
-        _ => random_index(points),
+        _ => allowance.random_index(points),
     };
     let mut watched: Vec<u32> = (0..count.min(points.into())).map(index).collect();
     watched.sort_unstable();

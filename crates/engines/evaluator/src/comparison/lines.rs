@@ -11,10 +11,11 @@ use job::{
 use reference::{Evaluation, Limits, Stop, Trace, Traced, Value};
 
 use super::{
-    allowance::{self, INDEBTED_POINT_UNITS_MAX, POINT_UNITS_MAX, random_index},
+    allowance::{Allowance, INDEBTED_POINT_UNITS_MAX, POINT_UNITS_MAX},
     printed::printed_number,
     written::PRECISION_BITS,
 };
+use crate::choices::Choices;
 
 /// The cost of a comparison is multiplied by this if the expression took the fast path for integers. Workers answer millions
 /// of those a second, on threads that mostly wait and earn an allowance meanwhile.
@@ -268,28 +269,32 @@ fn described(answer: &reference::Answer, trace: &Trace) -> String {
     }
 }
 
-/// Compares random answers of a batch, as far as the thread's allowance goes. `slow` has the indices of the expressions that
+/// Compares random answers of a batch, as far as `allowance` pays. `slow` has the indices of the expressions that
 /// have not taken the fast path for integers. One of these is compared in any case.
 pub fn compare_lines(
     batch: &Batch,
     answers: &[Answer],
     slow: Vec<usize>,
+    allowance: &Allowance,
     control: &Control,
 ) -> Option<Difference> {
     let price = if slow.is_empty() { QUICK_LINE_PRICE } else { 1 };
     let mut is_obligatory = !slow.is_empty();
-    let mut open =
-        if slow.is_empty() && !answers.is_empty() { vec![random_index(answers.len())] } else { slow };
+    let mut open = if slow.is_empty() && !answers.is_empty() {
+        vec![allowance.random_index(answers.len())]
+    } else {
+        slow
+    };
     while !open.is_empty() {
-        let units = match allowance::balance_ns() {
+        let units = match allowance.balance_ns() {
             1.. => POINT_UNITS_MAX,
             _ if is_obligatory => INDEBTED_POINT_UNITS_MAX,
             _ => break,
         };
         is_obligatory = false;
-        let index = open.swap_remove(random_index(open.len()));
+        let index = open.swap_remove(allowance.random_index(open.len()));
         let difference =
-            allowance::paying(price, || contrast_line(batch, index, &answers[index], units, control));
+            allowance.paying(price, || contrast_line(batch, index, &answers[index], units, control));
         if difference.is_some() {
             return difference;
         }
@@ -309,11 +314,11 @@ fn contrast_line(
     units: u64,
     control: &Control,
 ) -> Option<Difference> {
-    // The answers of the versions without scans are frozen, and name no counterexample.
-    let statement = batch.expressions.iter().nth(index).filter(|_| batch.answers.has_scans())?;
+    let choices = Choices::of(batch.answers);
+    let statement = batch.expressions.iter().nth(index).filter(|_| choices.compares_lines)?;
     let fast = answer.to_string();
     let printed = Some(PrintedAnswer { answer: &fast, notes: "" }).filter(PrintedAnswer::is_proven)?;
-    let check = PlainCheck::new(statement, batch.answers.dialect(), printed).ok()?;
+    let check = PlainCheck::new(statement, choices.dialect(), printed).ok()?;
     let Judgement::Differs(reference) = check.judged(check.answer(units, PRECISION_BITS, control)) else {
         return None;
     };

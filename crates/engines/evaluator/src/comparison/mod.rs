@@ -14,7 +14,7 @@
 //! | `tables` | the entries of tables |
 //! | `lines` | the expressions of a batch, and the answers in a certificate |
 //!
-//! The `allowance` of time decides how many points are compared. No outcome depends on that.
+//! An [`Allowance`] decides how many points are compared. No outcome depends on that.
 
 mod allowance;
 mod checksum;
@@ -30,14 +30,16 @@ mod tables;
 mod task;
 mod written;
 
+pub use self::{
+    allowance::Allowance,
+    forecast::uncompared_points,
+    lines::{Judgement, PlainCheck, PlainTime, PrintedAnswer, compare_line, compare_lines},
+    task::Sample,
+};
 pub(crate) use self::{
     exact::ComparedEvaluator,
     stretch::Stretch,
     subject::Subject,
     tables::{PrefixStart, TableSubject},
-    task::{Choice, Comparison},
-};
-pub use self::{
-    forecast::uncompared_points,
-    lines::{Judgement, PlainCheck, PlainTime, PrintedAnswer, compare_line, compare_lines},
+    task::Comparison,
 };

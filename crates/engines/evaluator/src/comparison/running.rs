@@ -28,11 +28,11 @@ const COUNTEREXAMPLE_TERMS_MAX: i128 = 1 << 17;
 const COUNTEREXAMPLE_UNITS_MAX: u64 = 250_000_000;
 /// Each task compares the rewrite at this many first values, so that some of them pass a filter.
 const REWRITE_FIRST_VALUES: i128 = 8;
-/// The work for them all. It takes about two milliseconds.
+/// The work for all those values. It takes about two milliseconds.
 const REWRITE_FIRST_UNITS_MAX: u64 = 2_000_000;
-/// The rewrite is compared at one in 2^this of the other points.
+/// Elsewhere, the rewrite is compared at one point in `2^REWRITE_RARITY_MIN`.
 const REWRITE_RARITY_MIN: u32 = 2;
-/// Each doubling of the number of terms halves its frequency, up to this rarity.
+/// A comparison with twice as many terms is half as frequent, down to one point in `2^REWRITE_RARITY_MAX`.
 const REWRITE_RARITY_MAX: u32 = 10;
 
 /// The running sums that the fast pass has at a point.

@@ -7,14 +7,13 @@ use job::expressions::{Difference, point_names};
 use reference::Value;
 
 use super::{
-    allowance::{self, random_below, random_index},
+    allowance::POINT_NS,
     subject::{Contrast, Contribution, Subject},
     task::ChunkBudget,
 };
 use crate::routine::{PointRun, PointTotals};
 
-/// The part of a batch's budget for each point of its stretch. A stretch is compared whole or not at all.
-const STRETCH_POINT_NS: u64 = 2_000;
+/// A stretch is compared whole or not at all.
 const STRETCH_POINTS_MAX: u64 = 256;
 /// One in this many draws puts the stretch at the start of its run, and another puts it at the end.
 const END_RARITY: u64 = 4;
@@ -31,17 +30,19 @@ pub(crate) struct Stretch {
 impl Subject {
     /// Returns the points to compare, if any. The batch has room for `spare_runs` further runs.
     pub(crate) fn draw_stretch(&self, runs: &[PointRun], spare_runs: usize) -> Option<Stretch> {
-        let budget = self.comparison.chunk_budget(self.has_terms()).filter(|_| !runs.is_empty())?;
-        let run = random_index(runs.len());
+        let allowance = &self.comparison.allowance;
+        let budget =
+            self.comparison.chunk_budget(allowance, self.has_terms()).filter(|_| !runs.is_empty())?;
+        let run = allowance.random_index(runs.len());
         let points = runs[run].length;
         // Lengths of every magnitude occur, so that costly points are compared too.
-        let affordable = (budget.spendable_ns / STRETCH_POINT_NS).clamp(1, STRETCH_POINTS_MAX);
-        let length = affordable >> random_below(u64::from(affordable.ilog2()) + 1);
+        let affordable = (budget.spendable_ns / POINT_NS).clamp(1, STRETCH_POINTS_MAX);
+        let length = affordable >> allowance.random_below(u64::from(affordable.ilog2()) + 1);
         let length = u32::try_from(length).map_or(points, |length| length.min(points));
-        let start = match random_below(END_RARITY) {
+        let start = match allowance.random_below(END_RARITY) {
             0 => 0,
             1 => points - length,
-            _ => random_index(points - length + 1),
+            _ => allowance.random_index(points - length + 1),
         };
         let offsets = if spare_runs >= 2 { start..start + length } else { 0..points };
         (offsets.len() as u64 <= STRETCH_POINTS_MAX).then_some(Stretch { run, offsets, budget })
@@ -58,8 +59,10 @@ impl Subject {
             |row: &PointRun, offset| [row.outer.as_slice(), &[row.first + i128::from(offset)]].concat();
         let points: Vec<_> =
             rows.iter().flat_map(|row| (0..row.length).map(|offset| point(row, offset))).collect();
-        let contrast =
-            allowance::paying(1, || self.contrast_totals(&points, totals, stretch.budget.point_units))?;
+        let contrast = self
+            .comparison
+            .allowance
+            .paying(1, || self.contrast_totals(&points, totals, stretch.budget.point_units))?;
         let [first, last] =
             [points.first()?, points.last()?].map(|point| point_names::named(&self.scan, point));
         let point = if points.len() == 1 { first } else { format!("{first} to {last}") };

@@ -10,7 +10,7 @@ use rug::Integer;
 
 use super::{
     allowance::POINT_UNITS_MAX,
-    task::{Choice, Comparison},
+    task::{Comparison, Sample},
     written::{BodyRole, Loop},
 };
 use crate::routine::SideRule;
@@ -69,7 +69,7 @@ pub(super) struct PlainPoint {
     nexts: Vec<Value>,
 }
 
-/// What each side has, in words.
+/// The differing results of the fast pass and the reference, as text.
 #[derive(Debug)]
 pub(super) struct Contrast {
     pub(super) fast: String,
@@ -83,7 +83,7 @@ impl Contrast {
         Self { fast: fast.to_string(), reference: reference.to_string(), point: None }
     }
 
-    /// For a result of the fast pass, where the reference has none. Most reasons for that prove nothing.
+    /// Compares a result of the fast pass with a stop of the reference. Only an undefined value contradicts it.
     pub(super) fn of_stop(fast: impl fmt::Display, stop: Stop) -> Option<Self> {
         (stop == Stop::Undefined).then(|| Self::new(fast, "no value"))
     }
@@ -205,8 +205,8 @@ impl Subject {
 
     /// Returns the point at which a comparison is repeated, if it belongs to this part.
     pub(super) fn repeated_point(&self) -> Option<&[i128]> {
-        match self.comparison.choice() {
-            Choice::At(place) if place.part == self.part => Some(&place.point),
+        match self.comparison.sample() {
+            Sample::At(place) if place.part == self.part => Some(&place.point),
             _ => None,
         }
     }
@@ -254,7 +254,7 @@ impl Subject {
             }
             _ => point_names::named(&self.scan, point),
         };
-        // Only such a scan can be repeated from the middle.
+        // Only a whole scan whose points are independent can be repeated from the middle.
         let run = run.filter(|_| self.part == WHOLE_PART && !self.scan.is_ordered());
         let place = ComparedPlace { part: self.part, point: point.to_vec(), run };
         Err(self.comparison.report(Difference { place, point: shown.unwrap_or(named), fast, reference }))

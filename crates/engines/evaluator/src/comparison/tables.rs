@@ -1,8 +1,8 @@
 //! Compares the pages of a table as they are computed.
 //!
 //! A drawn point of the scan evaluates its loops as they are written, which tests how it reads a table. That is too costly
-//! for a long prefix. So an entry is also compared by itself: that of a function in full, and a prefix by its step from the
-//! one before.
+//! for a long prefix. So entries are also compared directly. The reference computes the entry of a function in full, and
+//! a prefix from the preceding prefix and one term.
 
 use std::sync::Arc;
 
@@ -12,23 +12,23 @@ use job::expressions::{ComparedPlace, Difference};
 use reference::{Evaluation, Stop, Value};
 
 use super::{
-    allowance::{self, POINT_UNITS_MAX},
+    allowance::POINT_UNITS_MAX,
     exact::values_of,
     subject::{Contrast, Contribution, Subject},
-    task::Choice,
+    task::Sample,
     written::{Loop, value_of},
 };
 use crate::{interpreter::tables::Page, points::point::Carried, values::fixed::FixedValue};
 
 /// The number of the first table among the parts of a [`ComparedPlace`].
 const FIRST_TABLE_PART: usize = 100;
-/// So many random entries of a page are compared, if the thread has the time.
+/// The number of random entries of a page that are compared, if the allowance pays for them.
 const DRAWS: usize = 4;
-/// After a drawn entry, the next that differs from it is sought among so many.
+/// The first entry that differs from a drawn one is compared too, if it lies within this distance.
 const CHANGE_DISTANCE_MAX: usize = 256;
 
 pub(crate) struct TableSubject<'s> {
-    /// That of the whole scan.
+    /// The subject of the whole scan.
     subject: Arc<Subject>,
     table: &'s Table,
     terms: Loop,
@@ -62,18 +62,19 @@ impl<'s> TableSubject<'s> {
             indices.end = indices.start + 1;
         }
         let compare = |index| self.compare(key, page, index, start);
-        match comparison.choice() {
-            Choice::Every => indices.try_for_each(compare),
-            Choice::Many => indices.take_while(|_| comparison.has_time()).try_for_each(compare),
-            Choice::At(place) => {
+        match comparison.sample() {
+            Sample::Every => indices.try_for_each(compare),
+            Sample::Many => indices.take_while(|_| comparison.has_time()).try_for_each(compare),
+            Sample::At(place) => {
                 let index = place.point.strip_prefix(key).and_then(|rest| u64::try_from(*rest.first()?).ok());
                 index
                     .filter(|index| place.part == self.part && indices.contains(index))
                     .map_or(Ok(()), compare)
             }
-            Choice::Random => allowance::with_second_allowance(|| {
+            Sample::Random(allowance) => {
+                let allowance = allowance.for_terms();
                 let drawn = (indices.clone().skip(1).take(DRAWS))
-                    .map(|_| indices.start + allowance::random_below(indices.end - indices.start));
+                    .map(|_| indices.start + allowance.random_below(indices.end - indices.start));
                 // Most terms leave a maximum or a count as it is.
                 let with_change = |index: u64| {
                     let value = page.value(index);
@@ -83,9 +84,9 @@ impl<'s> TableSubject<'s> {
                     [index].into_iter().chain(later.find(|later| differs(later) == Some(true)))
                 };
                 (drawn.flat_map(with_change).chain([indices.start]))
-                    .take_while(|_| allowance::balance_ns() > 0)
-                    .try_for_each(|index| allowance::paying(1, || compare(index)))
-            }),
+                    .take_while(|_| allowance.balance_ns() > 0)
+                    .try_for_each(|index| allowance.paying(1, || compare(index)))
+            }
         }
     }
 

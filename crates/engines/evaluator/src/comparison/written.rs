@@ -45,7 +45,7 @@ pub(super) struct WrittenScan {
     constants: OnceLock<Vec<reference::Result<Value>>>,
 }
 
-/// All of a task on which its [`WrittenScan`] depends.
+/// The parts of a task on which its [`WrittenScan`] depends.
 #[derive(PartialEq)]
 struct ScanKey {
     text: String,
@@ -55,7 +55,7 @@ struct ScanKey {
 }
 
 thread_local! {
-    /// A short task would spend some hundredths of its time on parsing its text again.
+    /// The last scan that this thread has parsed. Parsing again would cost a short task several percent of its time.
     static LAST: RefCell<Option<(ScanKey, Arc<WrittenScan>)>> = const { RefCell::new(None) };
 }
 

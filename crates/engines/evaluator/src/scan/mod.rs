@@ -46,7 +46,7 @@ use self::{
 use crate::{
     budget::{rules::AnswerRules, work::EvalStop},
     choices::Choices,
-    comparison::{Choice, ComparedEvaluator, Comparison},
+    comparison::{Allowance, ComparedEvaluator, Comparison, Sample},
     points::point::PointRules,
     routine::{PointRun, Routine},
 };
@@ -82,19 +82,20 @@ pub fn scan_task<A: Accelerator>(
     save: &mut dyn FnMut(&ScanProgress),
     control: &Control,
 ) -> Result<Vec<ScannedBlock>, ScanError<A::Error>> {
-    let pass = FastPass::new(task, Some(Choice::Random), control);
+    let pass = FastPass::new(task, Some(Sample::Random(Allowance::default())), control);
     pass.concluded(scan_blocks(&pass, resumed, accelerator, save))
 }
 
-/// Like [`scan_task`] on the CPU, but compares every point with the reference. It takes as long as the reference does.
+/// Like [`scan_task`] on the CPU, but compares this sample of the points with the reference.
 ///
 /// # Errors
 /// Fails if the task is cancelled, or the reference differs.
-pub fn compare_every_point(
+pub fn compare_sample(
     task: &ScanTask,
+    sample: Sample,
     control: &Control,
 ) -> Result<Vec<ScannedBlock>, ScanError<Cancelled>> {
-    let pass = FastPass::new(task, Some(Choice::Every), control);
+    let pass = FastPass::new(task, Some(sample), control);
     pass.concluded(scan_blocks(&pass, ScanProgress::default(), &CpuOnly, &mut |_| {}))
 }
 
@@ -108,7 +109,7 @@ pub fn compare_at(
     place: &ComparedPlace,
     control: &Control,
 ) -> Result<Option<Difference>, Cancelled> {
-    compare_repeated(task, place, Choice::At(place.clone()), control)
+    compare_repeated(task, place, Sample::At(place.clone()), control)
 }
 
 /// Like [`compare_at`], but compares many points of the repeated pass. A fault may depend on the state that earlier chunks
@@ -121,17 +122,17 @@ pub fn compare_around(
     place: &ComparedPlace,
     control: &Control,
 ) -> Result<Option<Difference>, Cancelled> {
-    compare_repeated(task, place, Choice::Many, control)
+    compare_repeated(task, place, Sample::Many, control)
 }
 
 fn compare_repeated(
     task: &ScanTask,
     place: &ComparedPlace,
-    choice: Choice,
+    sample: Sample,
     control: &Control,
 ) -> Result<Option<Difference>, Cancelled> {
     let control = ScanCache::fresh_control(control);
-    let pass = FastPass::new(task, Some(choice), &control);
+    let pass = FastPass::new(task, Some(sample), &control);
     let repeated =
         match (place.run, place.point.split_last(), TaskScanner::new(&pass, task.first..=task.last, true)) {
             (Some(run), Some((_, outer)), Ok(TaskScanner::Pointwise { scanner, .. })) => {
@@ -238,7 +239,7 @@ pub fn scan_block_from(
     start: BlockStart<'_>,
     control: &Control,
 ) -> Result<ScannedBlock, ScanError<Cancelled>> {
-    let pass = FastPass::new(task, Some(Choice::Random), control);
+    let pass = FastPass::new(task, Some(Sample::Random(Allowance::default())), control);
     pass.concluded(block_on_cpu(&pass, positions, start, true))
 }
 
@@ -311,14 +312,14 @@ struct FastPass<'t> {
 }
 
 impl<'t> FastPass<'t> {
-    /// `choice` says which points are compared with the reference.
-    fn new(task: &'t ScanTask, choice: Option<Choice>, control: &'t Control) -> Self {
+    /// `sample` says which points are compared with the reference.
+    fn new(task: &'t ScanTask, sample: Option<Sample>, control: &'t Control) -> Self {
         let scan = task.checked_scan().map(|scan| {
             let scan = if control.has_slip() { Cow::Owned(with_slip(scan)) } else { Cow::Borrowed(scan) };
             let filters = ScanFilters::of(&scan);
             (scan, filters)
         });
-        let comparison = choice.and_then(|choice| Comparison::new(task, choice, control));
+        let comparison = sample.and_then(|sample| Comparison::new(task, sample, control));
         let tables = scan.as_ref().map_or_else(Vec::new, |(scan, filters)| {
             let sums = scan.running.iter().flat_map(|running| &running.sums).map(|sum| &sum.terms);
             tables_of([&**scan].into_iter().chain(sums).chain(filters.variants()))

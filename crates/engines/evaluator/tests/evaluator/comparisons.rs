@@ -3,15 +3,17 @@
 use arithmetic::control::{Cancelled, Control};
 use evaluator::{
     answer::{AnswerRules, answer},
-    comparison::{Judgement, PlainCheck, PlainTime, PrintedAnswer, uncompared_points},
+    comparison::{
+        Allowance, Judgement, PlainCheck, PlainTime, PrintedAnswer, Sample, compare_lines, uncompared_points,
+    },
     routine::{PointRun, Routine},
     scan::{
         Accelerator, BatchShape, CpuOnly, PointRunReport, ScanError, ScanProgress, compare_around,
-        compare_at, compare_every_point, scan_task,
+        compare_at, compare_sample, scan_task,
     },
 };
 use expression::{Dialect, Function};
-use job::expressions::{ComparedPlace, ComparedRun, Difference, ScanTask};
+use job::expressions::{Batch, ComparedPlace, ComparedRun, Difference, ScanTask};
 
 use crate::{
     random_statements::{random_task_in, whole_task},
@@ -49,7 +51,7 @@ fn judged(statement: &str, answer: &str, notes: &str) -> Judgement {
 fn random_statements_agree_with_the_reference_at_every_point() {
     for seed in 0..test_scale::cases(1000_u64) {
         let task = random_task_in(Dialect::Searches, seed, 160);
-        let compared = compare_every_point(&task, &Control::default());
+        let compared = compare_sample(&task, Sample::Every, &Control::default());
         assert!(compared.is_ok(), "{}: {compared:?}", task.statement.text());
     }
 }
@@ -71,7 +73,7 @@ fn sieves_guards_recurrences_and_real_terms_agree_with_the_reference_at_every_po
     ];
     for statement in statements {
         let task = whole_task(statement);
-        assert_eq!(compare_every_point(&task, &Control::default()).err(), None, "{statement}");
+        assert_eq!(compare_sample(&task, Sample::Every, &Control::default()).err(), None, "{statement}");
     }
 }
 
@@ -142,6 +144,52 @@ fn a_counterexample_that_a_wrong_running_sum_causes_is_found_even_at_the_first_p
         let found = difference(&task, &CpuOnly, &slipping());
         assert!(compare_at(&task, &found.place, &slipping()).unwrap().is_some(), "{found:?}");
     }
+}
+
+#[test]
+fn the_allowance_bounds_the_sample_of_a_scan() {
+    let task = whole_task("count(n in 1..=10^6: n % 7 == 3)");
+    let compared = |points| {
+        let allowance = Allowance::fixed(points, 1);
+        compare_sample(&task, Sample::Random(allowance.clone()), &Control::default()).unwrap();
+        allowance.comparisons()
+    };
+    // The obligatory chunks and points come on top.
+    let obligatory = compared(0);
+    assert!((1..=8).contains(&obligatory), "{obligatory}");
+    for points in [40, 400] {
+        let compared = compared(points);
+        let points = u64::from(points);
+        assert!((points / 2..=points + 8).contains(&compared), "{compared} of {points}");
+    }
+}
+
+#[test]
+fn the_allowance_pins_the_sample_of_a_batch() {
+    let texts: Vec<_> = (1..=100).map(|n| format!("{n}/7 < {n}")).collect();
+    let batch = Batch {
+        agree_digits: 20,
+        expressions: texts.iter().map(String::as_str).collect(),
+        answers: job::answers::Version::NEWEST,
+        work: 1,
+        known: Vec::new(),
+    };
+    let control = Control::default();
+    let ask = |text: &str| answer(text, AnswerRules::newest(20), &control).unwrap();
+    let mut answers: Vec<_> = texts.iter().map(|text| ask(text)).collect();
+    for (points, expected) in [(0, 1), (30, 30), (500, 100)] {
+        let allowance = Allowance::fixed(points, 1);
+        assert_eq!(compare_lines(&batch, &answers, (0..100).collect(), &allowance, &control), None);
+        assert_eq!(allowance.comparisons(), expected);
+    }
+    answers[57] = ask("1/7 > 1");
+    let is_found = |points, seed: u64| {
+        compare_lines(&batch, &answers, (0..100).collect(), &Allowance::fixed(points, seed << 32), &control)
+            .is_some()
+    };
+    assert!((0..40).all(|seed| is_found(100, seed)));
+    let found = (0..40).filter(|seed| is_found(50, *seed)).count();
+    assert!((10..=30).contains(&found), "half of the lines show the fault in {found} of 40 samples");
 }
 
 #[test]

@@ -4,7 +4,10 @@
 use std::sync::Arc;
 
 use arithmetic::control::Control;
-use evaluator::scan::{self, CpuOnly, ScanCache, ScanProgress};
+use evaluator::{
+    comparison::Sample,
+    scan::{self, CpuOnly, ScanCache, ScanProgress},
+};
 use job::{
     answers::Version,
     expressions::{BlockEnd, RefusalKind, ScanTask, ScannedBlock},
@@ -126,7 +129,7 @@ fn counts_and_ranks_are_those_of_the_reference_and_of_exact_arithmetic() {
         "sum(k in 1..=3: prime_pi(k * (10^10 + n)))",
     ] {
         let task = whole_task(&format!("find n in -20..=20: {term} > 0"));
-        let compared = scan::compare_every_point(&task, &Control::default()).unwrap();
+        let compared = scan::compare_sample(&task, Sample::Every, &Control::default()).unwrap();
         let control = Control::default();
         assert_eq!(hits(&compared), 41, "{term}");
         for (positions, block) in task.blocks().zip(compared) {

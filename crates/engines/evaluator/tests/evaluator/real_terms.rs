@@ -2,6 +2,7 @@
 
 use arithmetic::control::Control;
 use evaluator::{
+    comparison::Sample,
     lanes::{InstructionSet, LaneCode},
     routine::{FoldedChecksum, PointRun, PrecisePoints},
     scan,
@@ -32,7 +33,7 @@ pub(crate) fn deferred(task: &ScanTask) -> Vec<u32> {
 
 /// Compares the routines with exact arithmetic and with the reference. Returns whether no point ends the scan.
 pub(crate) fn compare(task: &ScanTask) -> bool {
-    let compared = scan::compare_every_point(task, &Control::default());
+    let compared = scan::compare_sample(task, Sample::Every, &Control::default());
     assert!(compared.is_ok(), "{}: {compared:?}", task.statement.text());
     checked_block(task).end.is_none()
 }

@@ -3,9 +3,9 @@
 use arithmetic::control::Control;
 use evaluator::{
     answer::{AnswerRules, answer_knowing},
+    comparison::Sample,
     scan::{
-        BlockStart, CpuOnly, ScanProgress, compare_every_point, scan_block_exactly, scan_block_from,
-        scan_task,
+        BlockStart, CpuOnly, ScanProgress, compare_sample, scan_block_exactly, scan_block_from, scan_task,
     },
 };
 use expression::ScanSource;
@@ -139,7 +139,7 @@ impl Cluster {
         let start = BlockStart { earlier_hits: 0, carried: task.carried_after(None) };
         let exact = scan_block_exactly(task, whole.clone(), 0, &control);
         assert_eq!(scan_block_from(task, whole, start, &control).unwrap(), exact.unwrap(), "{text}");
-        assert_eq!(compare_every_point(task, &control).as_ref(), Ok(&blocks), "{text}");
+        assert_eq!(compare_sample(task, Sample::Every, &control).as_ref(), Ok(&blocks), "{text}");
         blocks
     }
 }

@@ -3,7 +3,10 @@
 use std::sync::Arc;
 
 use arithmetic::control::Control;
-use evaluator::scan::{self, CpuOnly, ScanCache, ScanProgress};
+use evaluator::{
+    comparison::Sample,
+    scan::{self, CpuOnly, ScanCache, ScanProgress},
+};
 use job::{
     answers::Version,
     expressions::{BlockEnd, RefusalKind, ScanTask, ScannedBlock},
@@ -225,7 +228,7 @@ fn checked_blocks(statement: &str) -> [ScannedBlock; 2] {
     let control = Control::default();
     let block = whole_block(&task);
     assert_eq!(scan::scan_block_exactly(&task, task.first..=task.last, 0, &control).unwrap(), block);
-    scan::compare_every_point(&task, &Control::default()).unwrap();
+    scan::compare_sample(&task, Sample::Every, &Control::default()).unwrap();
     let written = whole_task_in(Version::Eighth, statement);
     [block, whole_block(&written)].map(|mut block| {
         // The versions word some refusals differently.

@@ -8,7 +8,7 @@ use arithmetic::{
 use evaluator::{
     answer::{AnswerRules, IntegerAnswers, answer_knowing},
     choices::Choices,
-    comparison::{compare_line, compare_lines},
+    comparison::{Allowance, compare_line, compare_lines},
 };
 use job::{
     expressions::{Answer, Batch, ComparedPlace, Difference},
@@ -30,7 +30,7 @@ const SAMPLE_SIZE: u64 = 8;
 impl ComputeKind for Batch {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         let BatchAnswers { answers, slow } = answers(self, control)?;
-        match compare_lines(self, &answers, slow, control) {
+        match compare_lines(self, &answers, slow, &Allowance::default(), control) {
             None => Ok(Outcome::Answers(answers)),
             Some(difference) => Err(repeated(self, difference, control)),
         }
