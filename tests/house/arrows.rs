@@ -91,6 +91,22 @@ const COORDINATOR_MODULES: &[(&str, &[&str])] = &[
     ("peer", &["server", "client", "group"]),
     ("commands", &["server", "client", "group", "embedded", "peer"]),
 ];
+const EVALUATOR: &str = "crates/engines/evaluator/src/";
+/// The evaluator's seven rooms, and then its modules for many points. Each uses only those before it. Small modules such as
+/// `words` are not listed.
+const EVALUATOR_LAYERS: [&str; 11] = [
+    "budget",
+    "number_theory",
+    "reals",
+    "values",
+    "interpreter",
+    "points",
+    "answer",
+    "routine",
+    "lanes",
+    "comparison",
+    "scan",
+];
 /// The only module of the coordinator that may start workers.
 const EMBEDDED: &str = "coordinator/src/embedded";
 
@@ -169,27 +185,42 @@ fn worker_outside_embedded(sources: &[RustSource]) -> Vec<LintViolation> {
 fn forbidden_module_imports(sources: &[RustSource]) -> Vec<LintViolation> {
     let mut violations = Vec::new();
     for (folder, uses) in COORDINATOR_MODULES {
-        let files = format!("{COORDINATOR}{folder}/");
-        for source in sources.iter().filter(|source| source.file.starts_with(&files)) {
-            for (other, _) in
-                COORDINATOR_MODULES.iter().filter(|(other, _)| other != folder && !uses.contains(other))
-            {
-                // The module's absolute path, and its path relative to this file.
-                let paths = [format!("crate::{other}"), format!("{}{other}", up_to_root(&source.file))];
-                let is_found = |mention: &&Mention| paths.iter().any(|path| mention.is_within(path));
-                let message = format!("`{folder}` does not use `{other}`; move what both need below them");
-                let found = source.non_test_mentions().filter(is_found);
-                violations
-                    .extend(found.map(|mention| LintViolation::new(&source.file, mention.line, &message)));
-            }
+        let others = COORDINATOR_MODULES.iter().map(|(other, _)| other);
+        for other in others.filter(|other| *other != folder && !uses.contains(other)) {
+            violations.extend(imports_of(sources, COORDINATOR, folder, other));
         }
     }
     violations
 }
 
-/// Returns the path from a coordinator module to the crate root: one `super::` per nesting level.
+fn forbidden_room_imports(sources: &[RustSource]) -> Vec<LintViolation> {
+    let mut violations = Vec::new();
+    for (index, room) in EVALUATOR_LAYERS.iter().enumerate() {
+        for later in &EVALUATOR_LAYERS[index + 1..] {
+            violations.extend(imports_of(sources, EVALUATOR, room, later));
+        }
+    }
+    violations
+}
+
+/// Returns the places where `folder` uses `other`. Both are top-level modules of the crate at `root`.
+fn imports_of(sources: &[RustSource], root: &str, folder: &str, other: &str) -> Vec<LintViolation> {
+    let files = format!("{root}{folder}/");
+    let message = format!("`{folder}` does not use `{other}`; move what both need below them");
+    let mut violations = Vec::new();
+    for source in sources.iter().filter(|source| source.file.starts_with(&files)) {
+        // The module's absolute path, and its path relative to this file.
+        let paths = [format!("crate::{other}"), format!("{}{other}", up_to_root(&source.file[root.len()..]))];
+        let is_found = |mention: &&Mention| paths.iter().any(|path| mention.is_within(path));
+        let found = source.non_test_mentions().filter(is_found);
+        violations.extend(found.map(|mention| LintViolation::new(&source.file, mention.line, &message)));
+    }
+    violations
+}
+
+/// Returns the path from a module to the crate root: one `super::` per nesting level.
 fn up_to_root(file: &str) -> String {
-    let module = file.trim_start_matches(COORDINATOR).trim_end_matches(".rs").trim_end_matches("/mod");
+    let module = file.trim_end_matches(".rs").trim_end_matches("/mod");
     "super::".repeat(module.split('/').count())
 }
 
@@ -210,6 +241,16 @@ fn the_coordinator_uses_the_worker_only_for_the_embedded_cluster() {
 #[test]
 fn the_folders_of_the_coordinator_use_each_other_only_along_the_arrows() {
     assert_no_violations("folders", forbidden_module_imports(repository::rust_sources()));
+}
+
+#[test]
+fn the_rooms_of_the_evaluator_use_only_those_before_them() {
+    let sources = repository::rust_sources();
+    for room in EVALUATOR_LAYERS {
+        let head = format!("{EVALUATOR}{room}/mod.rs");
+        assert!(sources.iter().any(|source| source.file == head), "{head} is gone; mend EVALUATOR_LAYERS");
+    }
+    assert_no_violations("rooms", forbidden_room_imports(sources));
 }
 
 #[cfg(test)]
@@ -275,6 +316,17 @@ mod tests {
             caught("coordinator/src/client/a.rs", "#[cfg(test)]\nmod tests { use crate::embedded::f; }"),
             0
         );
+    }
+
+    #[test]
+    fn a_room_that_uses_a_later_one_is_caught() {
+        let caught = |file: &str, text: &str| {
+            forbidden_room_imports(&[RustSource::read(&format!("{EVALUATOR}{file}"), text).unwrap()]).len()
+        };
+        assert_eq!(caught("budget/work.rs", "use crate::{values::value::A, words, scan::B};"), 2);
+        assert_eq!(caught("values/term/a.rs", "fn f() { super::super::super::points::g() }"), 1);
+        assert_eq!(caught("values/mod.rs", "use super::interpreter;"), 1);
+        assert_eq!(caught("points/point.rs", "use crate::{budget::work, interpreter::code};"), 0);
     }
 
     #[test]

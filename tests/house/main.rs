@@ -26,4 +26,5 @@ mod sleeping;
 mod test_scripts;
 mod tiers;
 mod toy_kind;
+mod versions;
 mod violation;
