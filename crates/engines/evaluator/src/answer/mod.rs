@@ -1,73 +1,17 @@
-//! Evaluates expressions. An equality is proven only if both sides are exact. Otherwise the sides are either
-//! proven to differ or reported to agree to a number of digits.
+//! Answers one line: parses it, evaluates it, and gives its value, its verdict, a refusal, or the request for a scan.
 //!
-//! The input is parsed by [`expression`] and compiled to flat code (`code`), which `evaluator` runs. Rational terms are
-//! evaluated exactly, and other terms are compiled to code that computes enclosures (`term`, `enclosed`). Two sides are
-//! compared until they are proven to differ or agree to the requested number of digits (`relation`). Checksums depend
-//! on which values are *exact*, so this list is part of the language:
-//!
-//! - numbers as they are written, and `+ - * / // %` and unary minus of exact values;
-//! - `x ^ y` with an integer y, and with a fraction y where x is not negative and the root is rational; `0^0` is 1;
-//! - `sqrt` and `root` where they are rational; `log(x)` and `log(x, b)` where they are integers; `ln(1)`;
-//! - exp, cos, cosh at 0 (1), sin, tan, asin, atan, sinh, tanh at 0 and acos at 1 (0);
-//! - abs, floor, ceil, round, min, max, and every function of integers, of exact values;
-//! - gamma at positive integers, zeta at integers up to 0, erf and li at 0, and agm of equal values or of 0;
-//! - floor, ceil, round, `prime_pi` and `//` of any value, once an enclosure leaves only one integer;
-//! - min and max of an exact and an enclosed value, if 128 bits prove that the exact one is the result;
-//! - `count`, `steps`, and every other form whose terms, branch or last value are exact;
-//! - the parts of a complex value under `+ - * /`, integer powers, `conj`, `re` and `im`, and `sqrt` and `abs` where they
-//!   are rational.
-//!
-//! Everything else is *enclosed* in an interval: constants, real functions, and any value computed from an enclosed
-//! value. Enclosures use MPFR with outward rounding. The precision starts at 128 bits and doubles up to
-//! `4096 + 4 * (10 * D / 3 + 1)` bits for D digits. Exact sides compare as true or false. Other sides are
-//! either proven to differ after k < D digits, or agree to D digits, which is never reported as "true". An
-//! operation is refused if the maximum precision cannot show that it is defined, for example that a divisor
-//! is nonzero.
-//!
-//! Two sides agree to k digits, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0. If
-//! cancellation hides these digits, a share of the budget goes into higher precisions. Where that fails too, the answer
-//! gives the digits that are proven or, if there is none, a power of ten that bounds both sides. So does the answer for
-//! sides of which neither can be told from zero.
-//!
-//! # Forms
-//!
-//! - `let` and a call of a user's function evaluate their values first, and refuse an undefined one even if it is unused.
-//! - The bounds of a range are exact integers. An empty range gives 0, 1, false or true, and `min` and `max` refuse it.
-//! - `exists` and `all` stop at the point that decides, and are unknown if only an unknown point could (`truth`).
-//! - A guard that is false skips the ranges after it. One that is unknown or undefined counts only at their points.
-//! - `first` and `last` refuse a header without a hit or a point. `count_distinct` refuses a term that is not exact.
-//! - `%` computes a large dividend only modulo its divisor (`remainder`).
-//! - Every other unknown condition is refused, except the filter of a `count` where the body is false.
-//! - A sum of thousands of enclosed terms and a long iteration of enclosed values keep only 28 digits more than are
-//!   compared (`sharing`).
-//!
-//! Complex functions, integrals, and infinite sums and products are enclosed by the crate [`analysis`] (`limit`,
-//! `term::complex`). Complex sides are measured by the absolute values of their difference and of themselves.
-//!
-//! # Work
-//!
-//! A work budget refuses an expensive operation before it runs, with the same refusal on every machine (`work`). The
-//! refusal estimates which factor of work may do (`advice`). Steps on small integers have the flat costs of
-//! [`crate::words`]. In addition, a reducer costs a step each time that the bounds of a variable are evaluated, for each
-//! value of a variable other than the last, and for each term that it combines. A list also pays for its values when it
-//! begins (`lists`).
-//!
-//! From version 7 on, a reducer that exceeds the budget is answered with the request for a scan (`requests`).
-//!
-//! # Evaluators
+//! An entry point that takes a whole expression belongs here. The others enclose a constant (`real_value`) and forecast
+//! the work for that (`work_forecast`). The room `values` defines which values are exact, and `interpreter` defines the
+//! forms and the checksum.
 //!
 //! Any two evaluators that produce an answer produce the same one:
 //!
 //! | evaluator | purpose |
 //! |---|---|
-//! | `exact` | only exact sides can be proven equal |
-//! | `enclosed` | irrational values can only be bounded by intervals |
-//! | `residue` | an integer equation too large for memory may still be disproven modulo primes |
-//! | [`crate::routine`] | a scan evaluates one body at billions of points, and leaves only the hard ones to `point` |
+//! | `interpreter` | evaluates any expression, exactly or with intervals |
 //! | `integers` | most checks are short, and evaluating them while parsing is faster than building the parsed form |
-//!
-//! The module comment of `evidence` defines the checksum of the values behind an answer.
+//! | `residue` | an integer equation too large for memory may still be disproven modulo primes |
+//! | [`crate::routine`] | a scan evaluates one body at billions of points, and leaves only the hard ones to `points` |
 
 mod batched_range;
 mod integers;

@@ -3,12 +3,17 @@
 //!
 //! Two sides *agree to k digits*, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0.
 //! Exact sides are always proven equal or unequal. Enclosed sides are reported to differ after k digits if k is proven
-//! to be less than the requested number of digits. Otherwise they are reported to agree.
+//! to be less than the requested number of digits. Otherwise they are reported to agree, which is never "true".
+//!
+//! If cancellation hides these digits, a share of the budget goes into higher precisions. If that fails too, the answer
+//! gives the digits that are proven. If no digit is proven, or neither side can be told from zero, it gives a power of
+//! ten that bounds both sides.
 //!
 //! If one side is exactly zero, k is here the floor of `-log10(|a - b|)`. These are no significant digits, so
 //! `predicate` gives a bound in their place.
 //!
-//! Complex sides are only asked whether they are equal. Their order is that of any part in which they differ.
+//! Complex sides are only compared for equality. They are measured by their absolute values and that of their
+//! difference. Their order is that of any part in which they differ.
 
 use std::cmp::Ordering;
 
