@@ -82,8 +82,9 @@ pub struct Choices {
     /// A term that no turn of a loop changes is computed once.
     pub(crate) keeps_invariant_terms: bool,
     pub(crate) running_sums: RunningSums,
-    /// A costly point among cheap ones gets a larger budget.
-    pub(crate) raises_point_budgets: bool,
+    /// A point that its running sums leave unsettled or refused is evaluated again with plain sums.
+    pub(crate) retries_with_plain_sums: bool,
+    pub(crate) point_budget: PointBudget,
     /// Lines are compared with the reference. That needs answers that name their counterexample.
     pub(crate) compares_lines: bool,
 }
@@ -160,10 +161,21 @@ pub enum ChecksumKind {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RunningSums {
-    /// Terms are added when a point reads the sum. A point that a running sum leaves open tries the plain sum.
+    /// Outcomes carry a sum only if that saves time. A task adds up other sums, and a short lead-in, by itself.
     Lazy,
-    /// Every sum is carried, whether or not a point reads it.
+    /// Outcomes carry every sum, whether or not a point reads it. The cluster shares every lead-in.
     Eager,
+}
+
+/// What becomes of a point of a scan that exceeds its budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PointBudget {
+    /// It gets a larger budget if most other points are cheap.
+    Raised,
+    /// It is refused.
+    Fixed,
+    /// It is refused, unless it computes only with words and a few simple functions.
+    FreeForWords,
 }
 
 // The newest row is complete. Each other row lists how it differs from the next version.
@@ -203,7 +215,8 @@ const NINTH: Choices = Choices {
     lists_probable_hits: true,
     keeps_invariant_terms: true,
     running_sums: RunningSums::Lazy,
-    raises_point_budgets: true,
+    retries_with_plain_sums: true,
+    point_budget: PointBudget::Raised,
     compares_lines: true,
 };
 
@@ -223,7 +236,8 @@ const EIGHTH: Choices = Choices {
     keeps_lossy_sums_in_place: false,
     keeps_invariant_terms: false,
     running_sums: RunningSums::Eager,
-    raises_point_budgets: false,
+    retries_with_plain_sums: false,
+    point_budget: PointBudget::Fixed,
     ..NINTH
 };
 
@@ -261,6 +275,7 @@ const THIRD: Choices = Choices {
     zeta_domain: ZetaDomain::IntegersFromTwo,
     tries_evident_order: false,
     checksum: ChecksumKind::Mixed,
+    point_budget: PointBudget::FreeForWords,
     compares_lines: false,
     ..FOURTH
 };

@@ -11,7 +11,7 @@ use crate::{
         work::{EvalStop, refuse},
     },
     interpreter::evidence::range_checksum,
-    points::point::{PointEvaluator, PointRules, PointValue, Untested},
+    points::point::{PointEvaluator, PointSetup, PointValue, Untested},
 };
 
 pub(super) fn answer(
@@ -26,13 +26,13 @@ pub(super) fn answer(
         return Err(refuse(RefusalKind::Work, message));
     }
     let scan = Scan::of_range(&variable, first..=last, body);
-    let point_rules = PointRules {
-        answers: rules,
+    let setup = PointSetup {
+        rules,
         point_units: rules.budget_units(RANGE_VALUE_WORK_UNITS_MAX),
         captured: &[],
         control,
     };
-    let evaluator = PointEvaluator::new(&scan, point_rules)?;
+    let evaluator = PointEvaluator::new(&scan, setup)?;
     let mut sum = 0_u128;
     let mut weakest = None;
     let mut coverage = evaluator.initial_coverage();
@@ -43,7 +43,7 @@ pub(super) fn answer(
                     refusal.kind,
                     Words::AtValue.of([variable.as_str().into(), Message::shown(value), refusal.message]),
                 ),
-                cancelled @ EvalStop::Cancelled(_) => cancelled,
+                stop => stop,
             })?;
         sum = sum.wrapping_add(result.checksum);
         coverage |= result.coverage;

@@ -89,10 +89,7 @@ pub fn answer_knowing(
             Ok(Answer::Refused(canonical_refusal(rules.choices.refusal_form, refusal)))
         }
         Ok(answer) => Ok(answer),
-        Err(EvalStop::Refused(refusal)) => {
-            Ok(Answer::Refused(canonical_refusal(rules.choices.refusal_form, *refusal)))
-        }
-        Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+        Err(stop) => Ok(Answer::Refused(canonical_refusal(rules.choices.refusal_form, stop.into_refusal()?))),
     }
 }
 

@@ -116,11 +116,8 @@ pub(super) fn enclose_within(
     let value = value.and_then(|value| aim.real_value(work, value.into_term().into_parts()));
     let value = match value.map_err(|stop| worded(aim.rules().choices.version, stop)) {
         Ok(value) => value,
-        Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
-        Err(EvalStop::Refused(refusal)) if refusal.kind == RefusalKind::Work => {
-            Err(ValueRefusal::TooMuchWork)
-        }
-        Err(EvalStop::Refused(refusal)) => Err(ValueRefusal::Refused(*refusal)),
+        Err(stop) if stop.is_refusal(RefusalKind::Work) => Err(ValueRefusal::TooMuchWork),
+        Err(stop) => Err(ValueRefusal::Refused(stop.into_refusal()?)),
     };
     Ok(CountedValue { value, units: work.spent() })
 }

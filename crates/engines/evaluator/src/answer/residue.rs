@@ -68,9 +68,7 @@ pub(super) fn retry_modulo_primes(
     let (left, right) = match sides {
         Ok(sides) => sides,
         Err(ResidueCompileError::Stop(EvalStop::Cancelled(cancelled))) => return Err(cancelled.into()),
-        Err(ResidueCompileError::Unsupported | ResidueCompileError::Stop(EvalStop::Refused(_))) => {
-            return Ok(Answer::Refused(refusal));
-        }
+        Err(_) => return Ok(Answer::Refused(refusal)),
     };
     let primes = random_primes(&[b"expression:", text.as_bytes()].concat(), PRIMES);
     let Ok(primes) = <[_; PRIMES]>::try_from(primes) else { return Ok(Answer::Refused(refusal)) };

@@ -14,11 +14,34 @@ use wire::limits::{EVALUATION_HELD_BITS_MAX, EXACT_BITS_MAX};
 use crate::ranks::RankAccount;
 
 /// The reason that an evaluation ends without a value.
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum EvalStop {
     /// The expression is refused, identically on every machine.
     Refused(Box<Refusal>),
     Cancelled(Cancelled),
+    /// A point has read the running sum with this index, whose terms are not added up yet. Only a caller that has left
+    /// out that sum sees this, and evaluates the point again with it.
+    MissingSum(usize),
+}
+
+impl EvalStop {
+    /// Returns the refusal of an evaluation that lacks no sum, and passes a cancellation on.
+    pub(crate) fn into_refusal(self) -> Result<Refusal, Cancelled> {
+        match self {
+            Self::Refused(refusal) => Ok(*refusal),
+            Self::Cancelled(cancelled) => Err(cancelled),
+            Self::MissingSum(_) => malformed().into_refusal(),
+        }
+    }
+
+    pub(crate) fn is_refusal(&self, kind: RefusalKind) -> bool {
+        matches!(self, Self::Refused(refusal) if refusal.kind == kind)
+    }
+}
+
+/// Returns `None` in place of a refusal.
+pub(crate) fn unless_refused<T>(result: Result<T, EvalStop>) -> Result<Option<T>, Cancelled> {
+    result.map(Some).or_else(|stop| stop.into_refusal().map(|_| None))
 }
 
 impl From<Cancelled> for EvalStop {

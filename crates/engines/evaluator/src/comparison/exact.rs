@@ -24,7 +24,7 @@ use super::{
 use crate::{
     budget::work::EvalStop,
     interpreter::tables::TaskTables,
-    points::point::{Carried, PointEvaluator, PointResult, PointRules, PointValue, Untested, VariableValues},
+    points::point::{Carried, PointEvaluator, PointResult, PointSetup, PointValue, Untested, VariableValues},
     values::quick::WordFraction,
 };
 
@@ -52,7 +52,7 @@ impl<'s> Deref for ComparedEvaluator<'s> {
 impl<'s> ComparedEvaluator<'s> {
     pub(crate) fn new(
         scan: &'s Scan,
-        rules: PointRules<'s>,
+        rules: PointSetup<'s>,
         comparison: Option<&Arc<Comparison>>,
     ) -> Result<Self, EvalStop> {
         let exact = PointEvaluator::new(scan, rules)?;

@@ -445,7 +445,7 @@ impl<'a> Evaluator<'a> {
 
     #[inline]
     fn variable(&mut self, slot: Slot) -> Result<(), EvalStop> {
-        match self.variables.get(slot).ok_or_else(|| self.variables.refusal(slot))? {
+        match self.variables.get(slot).ok_or_else(|| self.variables.stop(slot))? {
             StackValue::Word(word) => {
                 self.values.push(StackValue::Word(*word));
                 self.arithmetic.charge_step()

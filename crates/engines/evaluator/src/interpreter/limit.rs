@@ -198,7 +198,7 @@ impl Body<'_, '_> {
             }
             Some((Operand::Varying(_), _)) => return Err(nested(self.kind.name())),
             Some((Operand::Known(value), _)) => value,
-            None => self.variables.get(slot).ok_or_else(|| self.variables.refusal(slot))?,
+            None => self.variables.get(slot).ok_or_else(|| self.variables.stop(slot))?,
         };
         self.arithmetic.copy(value).map(Operand::Known)
     }

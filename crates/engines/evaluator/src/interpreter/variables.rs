@@ -5,8 +5,6 @@
 
 use expression::Slot;
 
-use job::expressions::Refusal;
-
 use crate::{
     budget::work::{EvalStop, malformed},
     values::value::StackValue,
@@ -18,8 +16,8 @@ pub(crate) struct Variables<'s> {
     constants: &'s [StackValue],
     slots: Vec<Option<StackValue>>,
     hidden: Vec<HiddenValue>,
-    /// The running sums that have no value.
-    refused: Vec<(Slot, Refusal)>,
+    /// The running sums that have no value, each with the stop of an evaluation that reads it.
+    stops: Vec<(Slot, EvalStop)>,
 }
 
 #[derive(Debug)]
@@ -36,7 +34,7 @@ impl<'s> Variables<'s> {
             constants,
             slots: constants.iter().map(|_| None).chain(point).collect(),
             hidden: Vec::new(),
-            refused: Vec::new(),
+            stops: Vec::new(),
         }
     }
 
@@ -69,15 +67,14 @@ impl<'s> Variables<'s> {
         self.slots[index] = Some(value);
     }
 
-    pub(crate) fn refuse(&mut self, slot: Slot, refusal: Refusal) {
-        self.refused.push((slot, refusal));
+    pub(crate) fn set_stop(&mut self, slot: Slot, stop: EvalStop) {
+        self.stops.push((slot, stop));
     }
 
     /// Returns why `slot` has no value.
     #[cold]
-    pub(crate) fn refusal(&self, slot: Slot) -> EvalStop {
-        let refused = self.refused.iter().find(|(refused, _)| *refused == slot);
-        refused.map_or_else(malformed, |(_, refusal)| EvalStop::Refused(Box::new(refusal.clone())))
+    pub(crate) fn stop(&self, slot: Slot) -> EvalStop {
+        self.stops.iter().find(|(other, _)| *other == slot).map_or_else(malformed, |(_, stop)| stop.clone())
     }
 
     /// Returns the first `count` slots as they were when there were so many `bindings`.

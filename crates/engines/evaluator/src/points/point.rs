@@ -1,7 +1,7 @@
 //! Evaluates a scan at single points with exact arithmetic, which defines what it means.
 
 mod history;
-mod loans;
+mod raised_budgets;
 mod trials;
 mod values;
 
@@ -9,18 +9,14 @@ use std::borrow::Cow;
 
 use arithmetic::control::Control;
 use expression::{Goal, Scan, Search};
-use job::expressions::{
-    Coverage, HeaderCoverage, Message, Refusal, RefusalKind, ScanValue, Uncertainty, Words,
-};
+use job::expressions::{Coverage, HeaderCoverage, Message, RefusalKind, ScanValue, Uncertainty, Words};
 use rug::Integer;
 use wire::limits::{CARRIED_BITS_MAX, RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX};
 
-use self::values::VariableCode;
+use self::{raised_budgets::KnownSamples, values::VariableCode};
 pub(crate) use self::{
-    loans::sampled_offset,
-    trials::{
-        EXACT_POINT_UNITS, ROUTINE_SPEEDUP, SumsRead, UNREAD_TERM_UNITS_MAX, missing_sum, missing_sum_index,
-    },
+    raised_budgets::sampled_offset,
+    trials::{EXACT_POINT_UNITS, ROUTINE_SPEEDUP, SumsRead, UNREAD_TERM_UNITS_MAX},
     values::VariableValues,
 };
 use crate::{
@@ -30,6 +26,7 @@ use crate::{
         work::{EvalStop, WorkBudget, malformed, refuse},
     },
     checksum::SideRule,
+    choices::{Costs, PointBudget},
     interpreter::{
         code::{CodeAddress, CodeBuilder, EvalCode},
         evaluator::Evaluator,
@@ -42,7 +39,6 @@ use crate::{
     values::{
         closed::ClosedValue,
         fixed::FixedValue,
-        history::has_flat_costs,
         quick::{QuickTerm, WordFraction},
         term::Arithmetic,
         truth::{Truth, unsettled_first},
@@ -50,8 +46,8 @@ use crate::{
     },
 };
 
-/// The value of a running sum, or of a variable of a `with`. Only a running sum can be refused.
-pub(crate) type Carried = Result<FixedValue, Refusal>;
+/// The value of a running sum, or of a variable of a `with`. A running sum may be refused or missing instead.
+pub(crate) type Carried = Result<FixedValue, EvalStop>;
 
 /// A point that reads a running sum of more terms is refused.
 pub(crate) const SUM_TERMS_MAX: u128 = 1 << 44;
@@ -62,8 +58,8 @@ const REPEATED_TURNS_MAX: u64 = 1 << 12;
 
 /// What all points of a task have in common.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct PointRules<'s> {
-    pub(crate) answers: AnswerRules,
+pub(crate) struct PointSetup<'s> {
+    pub(crate) rules: AnswerRules,
     /// The budget of each point, with the factor of work.
     pub(crate) point_units: u64,
     /// Values that replace the scan's constants.
@@ -75,7 +71,9 @@ pub(crate) struct PointRules<'s> {
 #[derive(Debug)]
 pub(crate) struct PointEvaluator<'s> {
     scan: &'s Scan,
-    rules: PointRules<'s>,
+    rules: AnswerRules,
+    point_units: u64,
+    control: &'s Control,
     code: EvalCode,
     constants: Vec<StackValue>,
     variables: Vec<VariableCode>,
@@ -90,8 +88,8 @@ pub(crate) struct PointEvaluator<'s> {
     has_gate: bool,
     sides: SideRule,
     tables: ScanTables<'s>,
-    /// `None` unless the points share their budgets.
-    lenders: Option<loans::Lenders>,
+    /// `None` if no point gets a raised budget.
+    samples: Option<KnownSamples>,
 }
 
 /// Which conditions of the header are still to be evaluated at a point.
@@ -128,14 +126,14 @@ pub(crate) enum PointValue {
 
 impl<'s> PointEvaluator<'s> {
     /// Evaluates the constants of `scan`, with the budget of a whole expression.
-    pub(crate) fn new(scan: &'s Scan, rules: PointRules<'s>) -> Result<Self, EvalStop> {
-        let (mut compiled, starts) = Self::compiled(scan, rules, TaskTables::default());
+    pub(crate) fn new(scan: &'s Scan, setup: PointSetup<'s>) -> Result<Self, EvalStop> {
+        let (mut compiled, starts) = Self::compiled(scan, setup, TaskTables::default());
         let given = |value: &Option<ScanValue>| {
             value.as_ref().map(|value| FixedValue::decoded(value, compiled.precision_bits()).to_stack())
         };
-        let given: Vec<_> = rules.captured.iter().map(given).collect();
+        let given: Vec<_> = setup.captured.iter().map(given).collect();
         let mut evaluator =
-            compiled.evaluator(&[], rules.answers.budget_units(WORK_UNITS_MAX), Evidence::Ignored);
+            compiled.evaluator(&[], setup.rules.budget_units(WORK_UNITS_MAX), Evidence::Ignored);
         let constants = evaluator.constants(&starts, &given)?;
         evaluator.cover(compiled.events.reached);
         compiled.initial_coverage = evaluator.coverage();
@@ -149,17 +147,18 @@ impl<'s> PointEvaluator<'s> {
 
     /// Returns the evaluator of a scan that has the first of these constants, and reads `tables`.
     pub(crate) fn for_table(&self, scan: &'s Scan, tables: TaskTables<'s>) -> Self {
-        Self::compiled(scan, self.rules, tables)
+        let Self { rules, point_units, control, .. } = *self;
+        Self::compiled(scan, PointSetup { rules, point_units, captured: &[], control }, tables)
             .0
             .with_constants(self.constants[..scan.constants.len()].to_vec())
     }
 
-    /// Lets the points share these tables, and their budgets.
+    /// Lets the points read these tables, and lets a costly point get a raised budget.
     pub(crate) fn share(&mut self, tables: TaskTables<'s>) {
         if !tables.sources.is_empty() {
             *self = Self { initial_coverage: self.initial_coverage, ..self.for_table(self.scan, tables) };
         }
-        self.lenders = self.scan.dialect.has_general_rewrites().then(loans::Lenders::default);
+        self.samples = (self.rules.choices.point_budget == PointBudget::Raised).then(KnownSamples::default);
     }
 
     pub(crate) fn tables(&self) -> &ScanTables<'s> {
@@ -167,14 +166,14 @@ impl<'s> PointEvaluator<'s> {
     }
 
     pub(crate) fn control(&self) -> &'s Control {
-        self.rules.control
+        self.control
     }
 
     /// Returns an evaluator without constants, and the addresses of their code.
-    fn compiled(scan: &'s Scan, rules: PointRules<'s>, tables: TaskTables<'s>) -> (Self, Vec<CodeAddress>) {
+    fn compiled(scan: &'s Scan, setup: PointSetup<'s>, tables: TaskTables<'s>) -> (Self, Vec<CodeAddress>) {
         let headers = scan.headers();
         let tables = ScanTables::new(scan, tables);
-        let mut builder = CodeBuilder::new(rules.answers.choices, &headers).with_reads(&tables.reads);
+        let mut builder = CodeBuilder::new(setup.rules.choices, &headers).with_reads(&tables.reads);
         let constants: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let variables = (constants.len()..).zip(&scan.header.variables);
@@ -193,7 +192,9 @@ impl<'s> PointEvaluator<'s> {
         let body = builder.add(&scan.body, seen);
         let evaluator = Self {
             scan,
-            rules,
+            rules: setup.rules,
+            point_units: setup.point_units,
+            control: setup.control,
             code: builder.finish(),
             constants: Vec::new(),
             variables,
@@ -207,13 +208,13 @@ impl<'s> PointEvaluator<'s> {
             has_gate: scan.gate().is_some(),
             sides: SideRule::of(scan),
             tables,
-            lenders: None,
+            samples: None,
         };
         (evaluator, constants)
     }
 
     fn with_constants(mut self, constants: Vec<StackValue>) -> Self {
-        if has_flat_costs(self.rules.answers.choices.version) {
+        if self.rules.choices.costs == Costs::Flat {
             self.quick_body = QuickTerm::new(&self.scan.body, &constants);
             for (code, variable) in self.variables.iter_mut().zip(&self.scan.header.variables) {
                 code.prepare(variable, &constants);
@@ -223,7 +224,7 @@ impl<'s> PointEvaluator<'s> {
     }
 
     pub(crate) fn set_point_units(&mut self, point_units: u64) {
-        self.rules.point_units = point_units;
+        self.point_units = point_units;
     }
 
     /// Returns what the scan has met before its first point.
@@ -243,7 +244,7 @@ impl<'s> PointEvaluator<'s> {
 
     /// Returns the precision of values that are fixed.
     pub(crate) fn precision_bits(&self) -> u32 {
-        PrecisionLimits::for_digits(self.rules.answers.digits()).fixed_bits
+        PrecisionLimits::for_digits(self.rules.digits()).fixed_bits
     }
 
     /// Returns the value of each constant that is an exact integer.
@@ -260,12 +261,12 @@ impl<'s> PointEvaluator<'s> {
     }
 
     pub(crate) fn answer_rules(&self) -> AnswerRules {
-        self.rules.answers
+        self.rules
     }
 
     /// Returns the variables of a `with` before the first point, and the coverage of their expressions.
     pub(crate) fn starts(&self) -> Result<(Vec<Carried>, Coverage), EvalStop> {
-        let mut evaluator = self.evaluator(&[], self.rules.point_units, Evidence::Ignored);
+        let mut evaluator = self.evaluator(&[], self.point_units, Evidence::Ignored);
         Ok((fixed_values(&mut evaluator, &self.starts)?, evaluator.coverage()))
     }
 
@@ -286,19 +287,21 @@ impl<'s> PointEvaluator<'s> {
         let attempt = |units, trusts_probable_primes| {
             self.attempt(&PointAttempt { point, untested, carried, units, trusts_probable_primes })
         };
-        let mut units = self.rules.point_units;
+        let mut units = self.point_units;
         let mut outcome = attempt(units, false);
-        if matches!(&outcome, Err(EvalStop::Refused(refusal)) if refusal.kind == RefusalKind::Work)
-            && let Some(loan) = self.loan(point)?
+        // A larger budget may also settle a condition, so that the point skips a missing sum.
+        if let Err(stop) = &outcome
+            && (stop.is_refusal(RefusalKind::Work) || matches!(stop, EvalStop::MissingSum(_)))
+            && let Some(raised_units) = self.raised_units(point)?
         {
-            units = loan;
+            units = raised_units;
             outcome = attempt(units, false);
         }
         let (mut result, nexts) = match outcome {
-            Err(EvalStop::Refused(_)) if self.is_free(point) => attempt(u64::MAX, false)?,
+            Err(EvalStop::Refused(_)) if history::is_free(self, point) => attempt(u64::MAX, false)?,
             Err(EvalStop::Refused(refusal)) => {
                 return Err(EvalStop::Refused(Box::new(canonical_refusal(
-                    self.rules.answers.choices.refusal_form,
+                    self.rules.choices.refusal_form,
                     *refusal,
                 ))));
             }
@@ -312,28 +315,20 @@ impl<'s> PointEvaluator<'s> {
         }
         if result.value == PointValue::Unsettled(Uncertainty::ProbablePrime)
             && self.scan.goal != Goal::Holds
-            && self.rules.answers.choices.version.has_searches()
+            && self.rules.choices.lists_probable_hits
         {
             match attempt(units, true) {
                 Ok((PointResult { value: PointValue::Boolean(true), .. }, _)) => {
                     result.value = PointValue::ProbableHit;
                 }
-                Err(cancelled @ EvalStop::Cancelled(_)) => return Err(cancelled),
-                Err(EvalStop::Refused(refusal)) if missing_sum_index(&refusal).is_some() => {
-                    return Err(EvalStop::Refused(refusal));
-                }
-                _ => {}
+                Ok(_) | Err(EvalStop::Refused(_)) => {}
+                Err(stop) => return Err(stop),
             }
         }
         if !nexts.is_empty() {
             *carried = nexts;
         }
         Ok(result)
-    }
-
-    fn is_free(&self, point: &[i128]) -> bool {
-        !has_flat_costs(self.rules.answers.choices.version)
-            && history::is_free(&self.scan.body, &self.code, self.body, point)
     }
 
     /// Returns the result, and the variables of a `with` if they have changed.
@@ -348,23 +343,24 @@ impl<'s> PointEvaluator<'s> {
                 matches!(result.value, PointValue::Unsettled(_))
                     && turns.min(self.tables.task.positions) <= REPEATED_TURNS_MAX
             }
-            Err(EvalStop::Refused(refusal)) => missing_sum_index(refusal).is_none(),
-            Err(EvalStop::Cancelled(_)) => false,
+            Err(stop) => matches!(stop, EvalStop::Refused(_)),
         };
+        if !may_gain {
+            return outcome;
+        }
         // A sample reads the tables, so it cannot tell whether many points can afford their written terms.
-        let loan = if self.has_few_points() { self.loan(attempt.point)? } else { None };
-        let written = &PointAttempt { units: loan.unwrap_or(attempt.units), ..*attempt };
-        match may_gain.then(|| self.run(&mut self.attempting_evaluator(written), written)) {
-            None => outcome,
-            Some(Err(EvalStop::Refused(refusal))) if missing_sum_index(&refusal).is_none() => outcome,
-            Some(written) => written,
+        let raised_units = if self.has_few_points() { self.raised_units(attempt.point)? } else { None };
+        let written = &PointAttempt { units: raised_units.unwrap_or(attempt.units), ..*attempt };
+        match self.run(&mut self.attempting_evaluator(written), written) {
+            Err(EvalStop::Refused(_)) => outcome,
+            written => written,
         }
     }
 
     #[inline]
     fn attempting_evaluator(&self, attempt: &PointAttempt<'_>) -> Evaluator<'_> {
         let has_gate = self.has_gate && attempt.untested != Untested::Nothing;
-        let evidence = Evidence::of_point(self.rules.answers.choices, attempt.point, has_gate);
+        let evidence = Evidence::of_point(self.rules.choices, attempt.point, has_gate);
         let mut evaluator = self.evaluator(attempt.point, attempt.units, evidence);
         evaluator.carry(self.constants.len() + attempt.point.len(), attempt.carried);
         evaluator.trust_probable_primes(attempt.trusts_probable_primes);
@@ -393,7 +389,7 @@ impl<'s> PointEvaluator<'s> {
     }
 
     fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
-        let mut arithmetic = Arithmetic::new(self.rules.answers, WorkBudget::new(units, self.rules.control));
+        let mut arithmetic = Arithmetic::new(self.rules, WorkBudget::new(units, self.control));
         // A short trial must stay short.
         if let Some(account) = arithmetic.work.ranks.as_mut().filter(|_| units >= RANGE_VALUE_WORK_UNITS_MAX)
         {

@@ -12,12 +12,16 @@ use super::{
     scanner::{BlockScanner, ScanTuning},
 };
 use crate::{
-    budget::{history, rules::AnswerRules, work::EvalStop},
+    budget::{history, rules::AnswerRules},
     choices::Choices,
     comparison::ComparedEvaluator,
     interpreter::evidence::range_checksum,
-    points::point::PointRules,
+    points::point::PointSetup,
 };
+
+/// The most terms that a task adds to an eager running sum before the first position of its scan. In the answer versions 7
+/// and 8 the box includes every lead-in that a cluster can add up, so a sum with any other is refused.
+pub(super) const EAGER_LEAD_IN_MAX: i128 = 0;
 
 /// Answers with the first value at which the body is false or refused, or else the first at which it is unsettled. An
 /// empty range is true.
@@ -44,14 +48,10 @@ pub fn answer_range<A: Accelerator>(
     if first <= last {
         let scan = Scan::of_range(task.body.variable(), first..=last, body);
         let positions = 0..=last.abs_diff(first);
-        let point_rules =
-            PointRules { answers: rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured: &[], control };
-        let scanner = match ComparedEvaluator::new(&scan, point_rules, None) {
-            Ok(evaluator) => BlockScanner::new(&scan, positions.clone(), point_rules, evaluator),
-            Err(EvalStop::Refused(refusal)) => {
-                return Ok(RangeAnswer::Refused { value: first, refusal: *refusal });
-            }
-            Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled.into()),
+        let setup = PointSetup { rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured: &[], control };
+        let scanner = match ComparedEvaluator::new(&scan, setup, None) {
+            Ok(evaluator) => BlockScanner::new(&scan, positions.clone(), setup, evaluator),
+            Err(stop) => return Ok(RangeAnswer::Refused { value: first, refusal: stop.into_refusal()? }),
         };
         let mut tuning = ScanTuning::new(true);
         scanner.scan(

@@ -6,15 +6,13 @@
 use std::collections::VecDeque;
 
 use arithmetic::control::Cancelled;
-use job::expressions::{Refusal, RefusalKind, Words};
+use job::expressions::{RefusalKind, Words};
 
 use super::running::SumTerms;
-use crate::comparison::ComparedEvaluator;
 use crate::{
-    budget::work::EvalStop,
-    points::point::{
-        Carried, PointResult, SUM_TERMS_MAX, Untested, VariableValues, missing_sum, missing_sum_index,
-    },
+    budget::work::{EvalStop, refuse},
+    comparison::ComparedEvaluator,
+    points::point::{Carried, PointResult, SUM_TERMS_MAX, Untested, VariableValues},
     values::fixed::FixedValue,
 };
 
@@ -54,7 +52,7 @@ pub(super) struct SumSources<'a, 's> {
 }
 
 pub(super) fn too_many_terms() -> Carried {
-    Err(Refusal { kind: RefusalKind::Work, message: Words::TooLongLeadIn.into() })
+    Err(refuse(RefusalKind::Work, Words::TooLongLeadIn))
 }
 
 impl LazySum {
@@ -160,12 +158,15 @@ impl LazySums {
         let mut carried = Vec::with_capacity(self.sums.len());
         for (index, (sum, terms)) in self.sums.iter_mut().zip(sources.terms).enumerate() {
             sum.add_fetched(terms, value)?;
-            carried.push(if sum.reached == value { sum.value.clone() } else { missing_sum(index) });
+            carried.push(if sum.reached == value {
+                sum.value.clone()
+            } else {
+                Err(EvalStop::MissingSum(index))
+            });
         }
         loop {
             let result = sources.evaluator.evaluate(point, untested, &mut carried);
-            let Err(EvalStop::Refused(refusal)) = &result else { return result };
-            let Some(index) = missing_sum_index(refusal) else { return result };
+            let Err(EvalStop::MissingSum(index)) = result else { return result };
             let gap = value.saturating_sub(self.sums[index].reached);
             self.catch_up(sources, index, value)?;
             carried[index].clone_from(&self.sums[index].value);

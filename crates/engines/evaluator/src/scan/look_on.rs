@@ -27,9 +27,9 @@ use super::{
     walk::{PointRow, PointWalk},
 };
 use crate::{
-    budget::work::EvalStop,
+    budget::work::{EvalStop, unless_refused},
     comparison::{ComparedEvaluator, Comparison},
-    points::point::{EXACT_POINT_UNITS, PointRules, PointValue, Untested},
+    points::point::{EXACT_POINT_UNITS, PointSetup, PointValue, Untested},
     routine::PointRun,
 };
 
@@ -59,17 +59,17 @@ pub(super) fn scan(
     task: &ScanTask,
     scan: &Scan,
     positions: &RangeInclusive<u128>,
-    mut rules: PointRules<'_>,
+    mut setup: PointSetup<'_>,
     uses_routines: bool,
     comparison: Option<&Arc<Comparison>>,
 ) -> Result<ScannedBlock, EvalStop> {
     let plain = scan.clone().with_plain_sums();
     if scan.running.is_some() {
-        rules.point_units = task.plain_point_units(&plain);
+        setup.point_units = task.plain_point_units(&plain);
     }
-    let control = rules.control;
-    let stage_rules = StageRules { uses_routines, point_units: rules.point_units, control };
-    let stage = Stage::new(&plain, ComparedEvaluator::new(&plain, rules, comparison)?, stage_rules);
+    let control = setup.control;
+    let stage_rules = StageRules { uses_routines, point_units: setup.point_units, control };
+    let stage = Stage::new(&plain, ComparedEvaluator::new(&plain, setup, comparison)?, stage_rules);
     let budget_units = LOOK_ON_UNITS_MAX.saturating_mul(task.work.into());
     let mut search = Search {
         stage: &stage,
@@ -259,13 +259,12 @@ impl<'a> Search<'a, '_> {
         let mut cursor = PointCursor::new(runs);
         for index in open {
             let point = cursor.at(index);
-            match self.stage.evaluator.evaluate(point, untested, &mut Vec::new()) {
-                Ok(result) if result.value == PointValue::Boolean(false) => {
+            match unless_refused(self.stage.evaluator.evaluate(point, untested, &mut Vec::new()))? {
+                Some(result) if result.value == PointValue::Boolean(false) => {
                     return Ok(ChunkResult::Counterexample(point.to_vec()));
                 }
-                Ok(result) => checksum = checksum.wrapping_add(result.checksum),
-                Err(EvalStop::Refused(_)) => {}
-                Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+                Some(result) => checksum = checksum.wrapping_add(result.checksum),
+                None => {}
             }
         }
         Ok(ChunkResult::Checksum(checksum))

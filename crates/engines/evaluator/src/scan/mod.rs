@@ -23,9 +23,7 @@ mod wrapped;
 use std::{borrow::Cow, ops::RangeInclusive, sync::Arc};
 
 use expression::{Scan, Table};
-use job::expressions::{
-    BlockEnd, CarriedValue, ComparedPlace, Difference, Refusal, RefusalKind, ScanTask, ScannedBlock, Words,
-};
+use job::expressions::{BlockEnd, CarriedValue, ComparedPlace, Difference, ScanTask, ScannedBlock};
 
 pub use self::{
     accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
@@ -44,10 +42,13 @@ use self::{
     walk::PointWalk,
 };
 use crate::{
-    budget::{rules::AnswerRules, work::EvalStop},
+    budget::{
+        rules::AnswerRules,
+        work::{EvalStop, malformed},
+    },
     choices::Choices,
     comparison::{Allowance, ComparedEvaluator, Comparison, Sample},
-    points::point::PointRules,
+    points::point::PointSetup,
     routine::{PointRun, Routine},
 };
 
@@ -269,9 +270,9 @@ pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine
     else {
         return Vec::new();
     };
-    let rules = point_rules(task, scan, &control);
-    let Ok(evaluator) = ComparedEvaluator::new(scan, rules, None) else { return Vec::new() };
-    let scanner = BlockScanner::new(scan, positions.clone(), rules, evaluator);
+    let setup = point_setup(task, scan, &control);
+    let Ok(evaluator) = ComparedEvaluator::new(scan, setup, None) else { return Vec::new() };
+    let scanner = BlockScanner::new(scan, positions.clone(), setup, evaluator);
     let mut walk = scanner.walk(&positions);
     let Ok(Some(row)) = walk.row() else { return Vec::new() };
     scanner.tiers(&scanner.sides_with(row, &[])).routines
@@ -355,8 +356,8 @@ fn looked_on(
     let Some((scan, _)) = pass.scan.as_ref().filter(|_| task.looks_on && !positions.is_empty()) else {
         return Ok(None);
     };
-    let rules = point_rules(task, scan, control);
-    let block = look_on::scan(task, scan, positions, rules, uses_routines, pass.comparison.as_ref());
+    let setup = point_setup(task, scan, control);
+    let block = look_on::scan(task, scan, positions, setup, uses_routines, pass.comparison.as_ref());
     block.or_else(refused_block).map(Some)
 }
 
@@ -387,21 +388,18 @@ impl<'s> TaskScanner<'s> {
         let comparison = pass.comparison.as_ref();
         control.check()?;
         let Some((scan, filters)) = pass.scan.as_ref().filter(|_| !positions.is_empty()) else {
-            return Err(EvalStop::Refused(Box::new(Refusal {
-                kind: RefusalKind::Syntax,
-                message: Words::Malformed.into(),
-            })));
+            return Err(malformed());
         };
-        let rules = point_rules(task, scan, control);
-        let mut evaluator = ComparedEvaluator::new(scan, rules, comparison)?;
+        let setup = point_setup(task, scan, control);
+        let mut evaluator = ComparedEvaluator::new(scan, setup, comparison)?;
         let tables =
             TableSources { task, tables: &pass.tables, evaluator: &evaluator, uses_routines }.for_scan(scan);
         evaluator.share(tables);
         if !scan.is_ordered() {
-            let scanner = Box::new(BlockScanner::new(scan, positions, rules, evaluator));
+            let scanner = Box::new(BlockScanner::new(scan, positions, setup, evaluator));
             return Ok(Self::Pointwise { scanner, tuning: Box::new(ScanTuning::new(uses_routines)) });
         }
-        let stage_rules = StageRules { uses_routines, point_units: rules.point_units, control };
+        let stage_rules = StageRules { uses_routines, point_units: setup.point_units, control };
         let stage = Stage::new(scan, evaluator, stage_rules);
         let scanner = Box::new(OrderedScanner::new(task, stage, filters));
         // A repeated comparison must not depend on the clock, which lets chunks grow.
@@ -435,9 +433,9 @@ impl<'s> TaskScanner<'s> {
     }
 }
 
-fn point_rules<'s>(task: &'s ScanTask, scan: &Scan, control: &'s Control) -> PointRules<'s> {
-    PointRules {
-        answers: AnswerRules {
+fn point_setup<'s>(task: &'s ScanTask, scan: &Scan, control: &'s Control) -> PointSetup<'s> {
+    PointSetup {
+        rules: AnswerRules {
             agree_digits: task.agree_digits,
             choices: Choices::of(task.answers),
             work: task.work,
@@ -449,12 +447,8 @@ fn point_rules<'s>(task: &'s ScanTask, scan: &Scan, control: &'s Control) -> Poi
 }
 
 fn refused_block(stop: EvalStop) -> Result<ScannedBlock, Cancelled> {
-    match stop {
-        EvalStop::Refused(refusal) => {
-            Ok(ScannedBlock { end: Some(BlockEnd::Refused(Vec::new(), *refusal)), ..ScannedBlock::default() })
-        }
-        EvalStop::Cancelled(cancelled) => Err(cancelled),
-    }
+    let end = Some(BlockEnd::Refused(Vec::new(), stop.into_refusal()?));
+    Ok(ScannedBlock { end, ..ScannedBlock::default() })
 }
 
 fn listed_max(task: &ScanTask, earlier_hits: u64) -> usize {

@@ -27,6 +27,7 @@ use super::{
     accelerator::BatchShape,
     chunk::{ChunkScanner, PointCursor, first_points, points_in},
     enclosed_sums::{RowSums, SumStretch},
+    history,
     lazy_sums::{LazySums, SumSources, too_many_terms},
     part::ScanPart,
     plain_sums::PlainSums,
@@ -38,6 +39,7 @@ use super::{
 };
 use crate::{
     budget::work::EvalStop,
+    choices::RunningSums,
     points::point::{Carried, PointResult, SUM_TERMS_MAX, SumsRead, UNREAD_TERM_UNITS_MAX, Untested},
     routine::{FoldedChecksum, PointRun},
     values::fixed::FixedValue,
@@ -71,7 +73,6 @@ pub(super) struct OrderedScanner<'s> {
     scan: &'s Scan,
     stage: FilteredStage<'s>,
     sums: Vec<SumTerms<'s>>,
-    /// `None` in the versions that leave a point as its running sums do.
     plain: Option<PlainSums<'s>>,
     /// The sums that no outcome carries, as the last block has left them. They affect only the speed.
     kept_sums: Mutex<LazySums>,
@@ -138,11 +139,13 @@ impl<'s> OrderedScanner<'s> {
         });
         let sums = sums.collect();
         let terms = TermRules::new(scan.goal, task.agree_digits, whole.evaluator.precision_bits());
-        let plain = filters.with_plain_sums.as_ref().filter(|_| task.answers.has_lazy_sums()).map(|plain| {
-            let mut evaluator = whole.evaluator.for_part(plain);
-            evaluator.set_point_units(task.plain_point_units(plain));
-            PlainSums::new(scan, evaluator)
-        });
+        let choices = whole.evaluator.answer_rules().choices;
+        let plain =
+            filters.with_plain_sums.as_ref().filter(|_| choices.retries_with_plain_sums).map(|plain| {
+                let mut evaluator = whole.evaluator.for_part(plain);
+                evaluator.set_point_units(task.plain_point_units(plain));
+                PlainSums::new(scan, evaluator)
+            });
         let hits_wanted = usize::try_from(task.listed_max(scan.goal, 0)).unwrap_or(usize::MAX);
         let stage = FilteredStage::new(whole, filters.own.as_ref())
             .with_unread_sums(filters.dividing_by_sums.as_ref(), hits_wanted);
@@ -222,7 +225,7 @@ impl<'s> OrderedScanner<'s> {
         part.totals.coverage |= evaluator.initial_coverage();
         let decoded = |value: &CarriedValue| match value {
             CarriedValue::Value(value) => Ok(FixedValue::decoded(value, evaluator.precision_bits())),
-            CarriedValue::Refused(refusal) => Err(refusal.clone()),
+            CarriedValue::Refused(refusal) => Err(EvalStop::Refused(Box::new(refusal.clone()))),
         };
         let mut carried: Vec<Carried> = part.carried.iter().map(decoded).collect();
         if carried.is_empty() && self.sums.is_empty() {
@@ -231,9 +234,8 @@ impl<'s> OrderedScanner<'s> {
                     carried = starts;
                     part.totals.coverage |= coverage;
                 }
-                Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
-                Err(EvalStop::Refused(refusal)) => {
-                    part.end = Some(BlockEnd::Refused(Vec::new(), *refusal));
+                Err(stop) => {
+                    part.end = Some(BlockEnd::Refused(Vec::new(), stop.into_refusal()?));
                     return Ok(None);
                 }
             }
@@ -250,7 +252,10 @@ impl<'s> OrderedScanner<'s> {
             return std::mem::take(&mut self.kept_sums.lock().unwrap_or_else(PoisonError::into_inner));
         };
         if position == Some(0) {
-            let lead_in_max = if self.task.answers.has_lazy_sums() { SUM_TERMS_MAX.cast_signed() } else { 0 };
+            let lead_in_max = match self.stage.whole.evaluator.answer_rules().choices.running_sums {
+                RunningSums::Lazy => SUM_TERMS_MAX.cast_signed(),
+                RunningSums::Eager => history::EAGER_LEAD_IN_MAX,
+            };
             let initial = |terms: &SumTerms<'_>| {
                 if first.saturating_sub(terms.start()) > lead_in_max {
                     too_many_terms()
@@ -275,10 +280,10 @@ impl<'s> OrderedScanner<'s> {
             None => vec![Ok(FixedValue::Word(0)); self.sums.len()],
         };
         let encoded = |value: &Carried| match value {
-            Ok(value) => CarriedValue::Value(value.encoded()),
-            Err(refusal) => CarriedValue::Refused(refusal.clone()),
+            Ok(value) => Ok(CarriedValue::Value(value.encoded())),
+            Err(stop) => stop.clone().into_refusal().map(CarriedValue::Refused),
         };
-        state.part.carried = state.carried.iter().chain(&sums).map(encoded).collect();
+        state.part.carried = state.carried.iter().chain(&sums).map(encoded).collect::<Result<_, _>>()?;
         Ok(())
     }
 

@@ -3,14 +3,14 @@
 use arithmetic::control::Cancelled;
 use expression::Goal;
 use job::expressions::{
-    BlockEnd, BlockExtras, CarriedValue, Coverage, Message, Point, ProbableHits, Refusal, RefusalKind,
-    ScanValue, ScannedBlock, Uncertainty, UnsettledPoints, Words,
+    BlockEnd, BlockExtras, CarriedValue, Coverage, Message, Point, ProbableHits, RefusalKind, ScanValue,
+    ScannedBlock, Uncertainty, UnsettledPoints, Words,
 };
 use rug::Integer;
 use wire::limits::BLOCK_VALUE_BITS_MAX;
 
 use crate::{
-    budget::work::EvalStop,
+    budget::work::{EvalStop, refuse},
     points::point::{PointResult, PointValue},
     routine::PointTotals,
     values::fixed::{FixedValue, from_bytes, to_bytes},
@@ -55,9 +55,8 @@ impl ScanPart {
     ) -> Result<Option<FixedValue>, Cancelled> {
         let result = match result.and_then(|result| self.fitting(goal, result)) {
             Ok(result) => result,
-            Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
-            Err(EvalStop::Refused(refusal)) => {
-                self.end = Some(BlockEnd::Refused(point.to_vec(), *refusal));
+            Err(stop) => {
+                self.end = Some(BlockEnd::Refused(point.to_vec(), stop.into_refusal()?));
                 return Ok(None);
             }
         };
@@ -108,7 +107,7 @@ impl ScanPart {
             return Ok(result);
         }
         let message = Words::TooLargeTotal.of([Message::shown(TERM_BITS_MAX)]);
-        Err(EvalStop::Refused(Box::new(Refusal { kind: RefusalKind::Size, message })))
+        Err(refuse(RefusalKind::Size, message))
     }
 
     /// Adds the points that follow, unless the scan has ended.

@@ -7,7 +7,7 @@ use expression::Scan;
 use job::expressions::{Coverage, HeaderCoverage};
 
 use crate::{
-    budget::work::EvalStop,
+    budget::work::{EvalStop, unless_refused},
     comparison::ComparedEvaluator,
     points::point::{PointResult, PointValue, Untested},
 };
@@ -56,13 +56,9 @@ impl<'s> PlainSums<'s> {
             }
             _ => return result,
         };
-        let plain = match self.evaluator.evaluate(point, untested, &mut Vec::new()) {
-            Ok(plain) => plain,
-            Err(cancelled @ EvalStop::Cancelled(_)) => return Err(cancelled),
-            Err(EvalStop::Refused(_)) => {
-                *are_refused = true;
-                return result;
-            }
+        let Some(plain) = unless_refused(self.evaluator.evaluate(point, untested, &mut Vec::new()))? else {
+            *are_refused = true;
+            return result;
         };
         if let (Some(running), PointValue::Unsettled(other)) = (uncertainty, &plain.value)
             && !running.is_weaker_than(*other)

@@ -8,14 +8,14 @@ use std::ops::RangeInclusive;
 
 use arithmetic::{control::Cancelled, parallel::note_helpers};
 use expression::{Function, PostfixStep, RunningSum, Scan};
-use job::expressions::{Message, Refusal, RefusalKind, Uncertainty, Words};
+use job::expressions::{Message, RefusalKind, Uncertainty, Words};
 use rayon::prelude::*;
 use rug::Rational;
 use wire::limits::CARRIED_BITS_MAX;
 
 use super::{chunk::PointCursor, stage::FilteredStage};
 use crate::{
-    budget::work::EvalStop,
+    budget::work::{EvalStop, refuse},
     points::point::{Carried, PointValue, Untested},
     routine::PointRun,
     values::{fixed::FixedValue, truth::unsettled_refusal},
@@ -199,11 +199,11 @@ impl SumTerms<'_> {
         match term {
             Ok(Some(term)) if !self.sum.terms.has_fractions && term.bits() > self.limits.term_bits => {
                 let message = Words::TooLargeTotal.of([Message::shown(self.limits.term_bits)]);
-                Ok(Some(Err(Refusal { kind: RefusalKind::Size, message })))
+                Ok(Some(Err(refuse(RefusalKind::Size, message))))
             }
             Ok(term) => Ok(term.map(Ok)),
-            Err(EvalStop::Refused(refusal)) => Ok(Some(Err(*refusal))),
             Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+            Err(refusal) => Ok(Some(Err(refusal))),
         }
     }
 

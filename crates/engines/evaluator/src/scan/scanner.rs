@@ -28,8 +28,8 @@ use super::{
 };
 use crate::{
     comparison::ComparedEvaluator,
-    points::point::{PointRules, Untested},
-    routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
+    points::point::{PointSetup, Untested},
+    routine::{IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
 
 /// A batch on the CPU has this many chunks for each thread, so that the threads end together.
@@ -57,8 +57,6 @@ const DOUBTFUL_BATCH: BatchShape = BatchShape { run_length: 1 << 10, runs: 1 << 
 pub(super) struct BlockScanner<'s> {
     scan: &'s Scan,
     evaluator: ComparedEvaluator<'s>,
-    checksum: ChecksumKind,
-    uses_gate: bool,
     /// The headers whose coverage is recorded.
     headers: Vec<NamedHeader<'s>>,
     point_units: u64,
@@ -154,15 +152,12 @@ impl<'s> BlockScanner<'s> {
     pub(super) fn new(
         scan: &'s Scan,
         positions: RangeInclusive<u128>,
-        point_rules: PointRules<'s>,
+        setup: PointSetup<'s>,
         evaluator: ComparedEvaluator<'s>,
     ) -> Self {
-        let PointRules { answers: rules, point_units, control, .. } = point_rules;
-        let checksum =
-            if rules.choices.version.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
-        let headers = if rules.choices.version.has_coverage() { scan.headers() } else { Vec::new() };
-        let uses_gate = rules.choices.version.has_searches();
-        Self { scan, evaluator, checksum, uses_gate, headers, point_units, positions, control }
+        let PointSetup { rules, point_units, control, .. } = setup;
+        let headers = if rules.choices.has_notes { scan.headers() } else { Vec::new() };
+        Self { scan, evaluator, headers, point_units, positions, control }
     }
 
     pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {
@@ -259,15 +254,16 @@ impl<'s> BlockScanner<'s> {
     pub(super) fn tiers(&self, sides: &[RangeInclusive<i128>]) -> RoutineTiers {
         let variables: Vec<IntegerBounds> =
             sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
+        let rules = self.evaluator.answer_rules();
         let source = RoutineSource {
             scan: self.scan,
             constants: &self.evaluator.closed_constants(),
-            rules: self.evaluator.answer_rules(),
+            rules,
             sides: self.evaluator.sides(),
             variables: &variables,
             inputs: 0,
-            checksum: self.checksum,
-            uses_gate: self.uses_gate,
+            checksum: rules.choices.checksum,
+            uses_gate: rules.choices.uses_gate,
             headers: &self.headers,
             point_units: self.point_units,
             reads: &self.evaluator.tables().reads,

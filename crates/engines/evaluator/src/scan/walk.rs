@@ -12,7 +12,6 @@ use wire::limits::TASK_SCAN_VALUES_MAX;
 
 use super::accelerator::BatchShape;
 use crate::{
-    budget::work::EvalStop,
     comparison::ComparedEvaluator,
     points::point::{Untested, VariableValues},
     routine::PointRun,
@@ -197,9 +196,8 @@ impl<'s> PointWalk<'s> {
         let outer = &self.row.outer[..index];
         match self.evaluator.next_values(outer) {
             Ok(values) => Ok(Some(values)),
-            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
-            Err(EvalStop::Refused(refusal)) => {
-                self.end = Some(BlockEnd::Refused(outer.to_vec(), *refusal));
+            Err(stop) => {
+                self.end = Some(BlockEnd::Refused(outer.to_vec(), stop.into_refusal()?));
                 Ok(None)
             }
         }

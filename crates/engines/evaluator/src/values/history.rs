@@ -35,11 +35,6 @@ pub(super) fn primality_test(version: Version) -> Option<PrimalityTest> {
     }
 }
 
-/// Returns whether `version` has the costs of [`crate::words`], and the shortcuts that go with them.
-pub(crate) fn has_flat_costs(version: Version) -> bool {
-    version.has_scans()
-}
-
 /// A step has a small base cost, to which each operation adds a cost for the sizes of its operands. Logic is free.
 pub(super) const COSTS_BY_SIZE: StepCosts = StepCosts { are_flat: false, step_units: 5, logic_units: 0 };
 

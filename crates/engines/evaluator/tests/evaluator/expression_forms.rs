@@ -50,7 +50,7 @@ fn exact_block(task: &ScanTask) -> ScannedBlock {
 }
 
 /// Evaluates `body` with the budget of one point, which is a hundredth of that of an expression. It stands in a bound, which
-/// neither borrows work nor reads tables.
+/// gets no raised budget and reads no tables.
 fn refusal_at_point(body: &str, work: u32) -> Option<Refusal> {
     let statement = format!("for unused in 1..=10^6, one in if({body}, 1, 0)..=1: one == 1");
     let task = ScanTask { last: 0, work, ..whole_task(&statement) };
@@ -298,7 +298,7 @@ fn a_point_does_not_depend_on_the_points_before_it() {
     // Each point needs the constant to more digits than it was enclosed to, which takes most of its budget.
     let statement = "let c = sum(k in 2..=100: ln(k)): for n in 1..=10^6: floor(c * 10^if(n == 1, 200, 400)) > 0 and \
                      steps(x = if(n == 1, 0, 98000), x > 0, x - 1) >= 0";
-    // In later versions, the second point would borrow from the first.
+    // In later versions, the second point would get a raised budget, since the first is cheap.
     let task = ScanTask { last: 1, ..whole_task_in(Version::Eighth, statement) };
     let alone = exact_block(&ScanTask { first: 1, ..task.clone() }).end;
     assert!(matches!(alone, Some(BlockEnd::Refused(..))));

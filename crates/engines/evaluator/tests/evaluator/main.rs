@@ -18,7 +18,7 @@ mod factor_lists;
 mod far_ends;
 mod kept_sieves;
 mod lanes;
-mod loans;
+mod raised_budgets;
 mod random_statements;
 mod real_statements;
 mod real_terms;

@@ -113,7 +113,7 @@ fn a_point_that_an_enclosed_entry_leaves_open_is_evaluated_as_written() {
 }
 
 #[test]
-fn one_of_few_points_borrows_the_work_for_a_fraction_that_its_table_has_rounded() {
+fn one_of_few_points_gets_a_raised_budget_for_a_fraction_that_its_table_has_rounded() {
     assert_hits(&[(
         "find n in 1..=60: n < 60 or denominator(sum(a in 1..=n, b in 1..=a: 1/(a^40 + b))) > 1",
         60,

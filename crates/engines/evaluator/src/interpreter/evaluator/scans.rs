@@ -19,12 +19,12 @@ use crate::{
 };
 
 impl<'a> Evaluator<'a> {
-    /// Gives the slots from `first` on these values. Reading a refused one is refused.
-    pub(crate) fn carry(&mut self, first: usize, values: &[Result<FixedValue, Refusal>]) {
+    /// Gives the slots from `first` on these values. An evaluation that reads an `Err` ends with that stop.
+    pub(crate) fn carry(&mut self, first: usize, values: &[Result<FixedValue, EvalStop>]) {
         for (slot, value) in (u32::try_from(first).unwrap_or(u32::MAX)..).map(Slot).zip(values) {
             match value {
                 Ok(value) => self.variables.set(slot, value.to_stack()),
-                Err(refusal) => self.variables.refuse(slot, refusal.clone()),
+                Err(stop) => self.variables.set_stop(slot, stop.clone()),
             }
         }
     }

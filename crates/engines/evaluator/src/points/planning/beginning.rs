@@ -11,8 +11,11 @@ use job::expressions::ScanValue;
 use wire::limits::TASK_SCAN_VALUES_MAX;
 
 use crate::{
-    budget::{rules::AnswerRules, work::EvalStop},
-    points::point::{PointEvaluator, PointRules},
+    budget::{
+        rules::AnswerRules,
+        work::{EvalStop, unless_refused},
+    },
+    points::point::{PointEvaluator, PointSetup},
 };
 
 /// The planner tries at most so many values of all variables together.
@@ -42,15 +45,11 @@ impl Beginning {
             return Ok(None);
         }
         let point_units = rules.budget_units(VALUE_UNITS);
-        let point_rules = PointRules { answers: rules, point_units, captured, control };
+        let setup = PointSetup { rules, point_units, captured, control };
         let mut beginning = Self::default();
-        match PointEvaluator::new(scan, point_rules)
-            .and_then(|evaluator| beginning.descend(&evaluator, variables))
-        {
-            Ok(_) => Ok((beginning.point.len() == variables).then_some(beginning)),
-            Err(EvalStop::Refused(_)) => Ok(None),
-            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
-        }
+        let descent =
+            PointEvaluator::new(scan, setup).and_then(|evaluator| beginning.descend(&evaluator, variables));
+        Ok((unless_refused(descent)?.is_some() && beginning.point.len() == variables).then_some(beginning))
     }
 
     /// Tries the points that begin with `self.point`. Breaks once that is complete, or too many values are tried.

@@ -1,8 +1,8 @@
-//! Finds out whether a `for` or a `find` keeps its plain sums in the answer versions 7 and 8. Nothing here may change,
-//! because signed outcomes depend on it.
+//! Plans the eager running sums of the answer versions 7 and 8. Nothing here may change, because signed outcomes depend
+//! on it.
 //!
-//! Those versions carry every running sum, also if no point reads it. So a statement keeps its plain sums if all its
-//! points together are quick to evaluate with them.
+//! Those versions carry every running sum, also if no point reads it. So a `for` or a `find` keeps its plain sums if
+//! all its points together are quick to evaluate with them.
 
 use arithmetic::control::Control;
 use expression::{SMALL_VALUE_MAX, Scan};
@@ -13,9 +13,9 @@ use super::sides;
 use crate::{
     budget::{
         rules::AnswerRules,
-        work::{EvalStop, malformed},
+        work::{EvalStop, malformed, unless_refused},
     },
-    points::point::{PointEvaluator, PointRules},
+    points::point::{PointEvaluator, PointSetup},
 };
 
 /// The work for all points together. It is the least budget of one point, so no point of the scan is refused for work.
@@ -31,6 +31,9 @@ pub(super) fn plain_request(
     rules: AnswerRules,
     control: &Control,
 ) -> Result<Option<ScanRequest>, EvalStop> {
+    if scan.running.is_none() {
+        return Ok(None);
+    }
     let scan = scan.clone().with_plain_sums();
     let request = sides::plan(scan.clone(), None, captured.to_vec(), None, rules, control)?.request;
     let is_box = request.sides.len() == scan.header.variables.len() && request.hulls == 0;
@@ -45,18 +48,14 @@ pub(super) fn plain_request(
     let Some(positions) = scan.positions().filter(|count| *count <= positions_max) else {
         return Ok(None);
     };
-    let point_rules = PointRules { answers: rules, point_units: units_left, captured, control };
-    let trial = PointEvaluator::new(&scan, point_rules).and_then(|evaluator| {
+    let setup = PointSetup { rules, point_units: units_left, captured, control };
+    let trial = PointEvaluator::new(&scan, setup).and_then(|evaluator| {
         (0..positions).try_for_each(|position| {
             let trial = evaluator.trial_without_checksum(&scan.point_at(position), units_left)?;
-            trial.value.map_err(|refusal| EvalStop::Refused(Box::new(refusal)))?;
+            trial.value?;
             units_left = units_left.saturating_sub(trial.spent_units.max(POINT_UNITS_MIN));
             Ok(())
         })
     });
-    match trial {
-        Ok(()) => Ok(Some(request)),
-        Err(EvalStop::Refused(_)) => Ok(None),
-        Err(cancelled) => Err(cancelled),
-    }
+    Ok(unless_refused(trial)?.map(|()| request))
 }

@@ -15,6 +15,7 @@ use crate::{
         rules::AnswerRules,
         work::{EvalStop, malformed},
     },
+    choices::RunningSums,
     interpreter::requests::{PlannedScan, ScanPlanner},
 };
 
@@ -34,8 +35,10 @@ impl ScanPlanner for BoxPlanner {
         // Carried sums would keep a long inner range from being a side.
         let scan = if beginning.as_ref().is_some_and(|beginning| beginning.long_variable.is_some()) {
             scan.with_uncarried_sums()
-        } else {
+        } else if rules.choices.running_sums == RunningSums::Lazy {
             reach::with_chosen_sums(scan, &captured, rules, control)?
+        } else {
+            scan
         };
         sides::plan(scan, header, captured, beginning.as_ref(), rules, control)
     }
@@ -48,8 +51,7 @@ impl ScanPlanner for BoxPlanner {
         control: &Control,
     ) -> Result<ScanRequest, EvalStop> {
         let scan = ScanRequest::scan_without_sides(source, None, &captured).ok_or_else(malformed)?;
-        if scan.running.is_some()
-            && !rules.choices.version.has_lazy_sums()
+        if rules.choices.running_sums == RunningSums::Eager
             && let Some(request) = history::plain_request(&scan, &captured, rules, control)?
         {
             return Ok(request);

@@ -13,8 +13,8 @@ use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
 
 use super::sides::SHARED_LEAD_IN_MIN;
 use crate::{
-    budget::{rules::AnswerRules, work::EvalStop},
-    points::point::{PointEvaluator, PointRules, SumsRead, UNREAD_TERM_UNITS_MAX, VariableValues},
+    budget::{rules::AnswerRules, work::unless_refused},
+    points::point::{PointEvaluator, PointSetup, SumsRead, UNREAD_TERM_UNITS_MAX, VariableValues},
 };
 
 /// The work for all points of a probe.
@@ -35,18 +35,16 @@ pub(super) fn with_chosen_sums(
     rules: AnswerRules,
     control: &Control,
 ) -> Result<Scan, Cancelled> {
-    let Some(running) = scan.running.as_ref().filter(|_| rules.choices.version.has_lazy_sums()) else {
+    let Some(running) = &scan.running else {
         return Ok(scan);
     };
-    let point_rules =
-        PointRules { answers: rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured, control };
-    let is_carried = match PointEvaluator::new(&scan, point_rules) {
-        Ok(evaluator) => {
+    let setup = PointSetup { rules, point_units: RANGE_VALUE_WORK_UNITS_MAX, captured, control };
+    let is_carried = match unless_refused(PointEvaluator::new(&scan, setup))? {
+        Some(evaluator) => {
             let terms = running.sums.iter().map(|sum| evaluator.for_part(&sum.terms)).collect();
             Prober { scan: &scan, running, evaluator, terms }.is_worth_carrying()?
         }
-        Err(EvalStop::Refused(_)) => false,
-        Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+        None => false,
     };
     Ok(if is_carried { scan } else { scan.with_uncarried_sums() })
 }
@@ -152,11 +150,7 @@ impl Prober<'_> {
         if self.evaluator.settled_guard(outer)? == Some(false) {
             return Ok(None);
         }
-        match self.evaluator.next_values(outer) {
-            Ok(values) => Ok(Some(values)),
-            Err(EvalStop::Refused(_)) => Ok(None),
-            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
-        }
+        unless_refused(self.evaluator.next_values(outer))
     }
 
     /// Returns the values of the variable `index` that are near the end.

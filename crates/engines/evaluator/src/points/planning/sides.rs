@@ -20,10 +20,11 @@ use super::beginning::Beginning;
 use crate::{
     budget::{
         rules::AnswerRules,
-        work::{EvalStop, malformed},
+        work::{EvalStop, malformed, unless_refused},
     },
+    choices::RunningSums,
     interpreter::requests::PlannedScan,
-    points::point::{PointEvaluator, PointRules, SUM_TERMS_MAX, VariableValues},
+    points::point::{PointEvaluator, PointSetup, SUM_TERMS_MAX, VariableValues},
 };
 
 /// A larger box is cut finely enough without a hull.
@@ -60,15 +61,11 @@ pub(super) fn plan(
     rules: AnswerRules,
     control: &Control,
 ) -> Result<PlannedScan, EvalStop> {
-    let point_rules = PointRules {
-        answers: rules,
-        point_units: rules.budget_units(WORK_UNITS_MAX),
-        captured: &captured,
-        control,
-    };
+    let setup =
+        PointSetup { rules, point_units: rules.budget_units(WORK_UNITS_MAX), captured: &captured, control };
     let mut plan = BoxPlan { may_be_shortened: beginning.is_some(), ..BoxPlan::default() };
-    match PointEvaluator::new(&scan, point_rules) {
-        Ok(mut evaluator) => {
+    match unless_refused(PointEvaluator::new(&scan, setup))? {
+        Some(mut evaluator) => {
             plan.add_sides(&scan, &mut evaluator, &[], rules)?;
             if let Some(beginning) = beginning {
                 plan.begin_at(beginning, &scan, &mut evaluator, rules)?;
@@ -78,8 +75,7 @@ pub(super) fn plan(
                 plan.is_open |= scan.goal == Goal::Find;
             }
         }
-        Err(EvalStop::Refused(_)) => plan.has_refusal = true,
-        Err(cancelled) => return Err(cancelled),
+        None => plan.has_refusal = true,
     }
     let positions = plan.positions();
     let BoxPlan { sides, hulls, is_open, lead_in, has_refusal, .. } = plan;
@@ -165,14 +161,11 @@ impl BoxPlan {
                 let mut outer = fixed.to_vec();
                 outer.resize(index, 0);
                 evaluator.set_point_units(rules.budget_units(WORK_UNITS_MAX));
-                match evaluator.next_values(&outer) {
-                    Ok(VariableValues::Range(side)) => Some(side).filter(|side| !side.is_empty()),
-                    Ok(VariableValues::Listed(_)) => None,
-                    Err(EvalStop::Refused(_)) => {
-                        self.has_refusal = true;
-                        None
-                    }
-                    Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+                let values = unless_refused(evaluator.next_values(&outer))?;
+                self.has_refusal |= values.is_none();
+                match values {
+                    Some(VariableValues::Range(side)) if !side.is_empty() => Some(side),
+                    _ => None,
                 }
             } else if !has_ended && matches!(scan.header.variables[index].values, Values::Range { .. }) {
                 evaluator.set_point_units(rules.budget_units(RANGE_VALUE_WORK_UNITS_MAX));
@@ -196,14 +189,13 @@ impl BoxPlan {
 
     fn add_first_side(&mut self, scan: &Scan, side: RangeInclusive<i128>, rules: AnswerRules) {
         let (mut first, mut last) = side.into_inner();
-        let shared_lead_ins =
-            if rules.choices.version.has_lazy_sums() { SHARED_LEAD_IN_MIN } else { 1 }..=SUM_TERMS_MAX;
         if let Some(running) = &scan.running
             && scan.carried_count() > 0
             && running.start() < first
-            && shared_lead_ins.contains(&first.abs_diff(running.start()))
+            && let lead_in @ ..=SUM_TERMS_MAX = first.abs_diff(running.start())
+            && (lead_in >= SHARED_LEAD_IN_MIN || rules.choices.running_sums == RunningSums::Eager)
         {
-            self.lead_in = first.abs_diff(running.start());
+            self.lead_in = lead_in;
             self.hulls = 1;
             first = running.start();
         }
@@ -247,11 +239,10 @@ impl BoxPlan {
             if evaluator.settled_guard(outer)? == Some(false) {
                 continue;
             }
-            let row = match evaluator.next_values(outer) {
-                Ok(VariableValues::Range(row)) if row.is_empty() => continue,
-                Ok(VariableValues::Range(row)) => row,
-                Ok(VariableValues::Listed(_)) | Err(EvalStop::Refused(_)) => return Ok(None),
-                Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+            let row = match unless_refused(evaluator.next_values(outer))? {
+                Some(VariableValues::Range(row)) if row.is_empty() => continue,
+                Some(VariableValues::Range(row)) => row,
+                Some(VariableValues::Listed(_)) | None => return Ok(None),
             };
             values = values.saturating_add(length(&row));
             let earlier = hull.unwrap_or_else(|| row.clone());

@@ -6,7 +6,9 @@
 
 use expression::{Expression, Function, PostfixStep};
 
+use super::PointEvaluator;
 use crate::{
+    choices::PointBudget,
     interpreter::code::{CodeAddress, EvalCode, EvalOp},
     words,
 };
@@ -14,9 +16,11 @@ use crate::{
 /// The most operands that a side may hold at once.
 const OPERANDS_MAX: usize = 32;
 
-/// `start` is the address of `body` in `code`.
-pub(super) fn is_free(body: &Expression, code: &EvalCode, start: CodeAddress, point: &[i128]) -> bool {
-    has_free_steps(body) && matches!(point, [value] if run_on_words(code, start, *value).is_some())
+/// Returns whether `point` has no budget of work.
+pub(super) fn is_free(evaluator: &PointEvaluator<'_>, point: &[i128]) -> bool {
+    evaluator.rules.choices.point_budget == PointBudget::FreeForWords
+        && has_free_steps(&evaluator.scan.body)
+        && matches!(point, [value] if run_on_words(&evaluator.code, evaluator.body, *value).is_some())
 }
 
 fn has_free_steps(body: &Expression) -> bool {

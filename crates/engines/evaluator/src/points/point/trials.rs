@@ -2,12 +2,12 @@
 
 use arithmetic::control::Cancelled;
 use expression::{Goal, RunningSum};
-use job::expressions::{Coverage, Message, Refusal, RefusalKind, Words};
+use job::expressions::{Coverage, RefusalKind};
 use wire::limits::WORK_UNITS_MAX;
 
 use super::{Carried, PointAttempt, PointEvaluator, PointValue, Untested, fixed_values};
 use crate::{
-    budget::work::EvalStop,
+    budget::work::{EvalStop, unless_refused},
     interpreter::{evaluator::Evaluator, evidence::Evidence},
     values::fixed::FixedValue,
 };
@@ -35,7 +35,8 @@ pub(crate) enum SumsRead {
 /// The value of a point, and what it has cost.
 #[derive(Debug)]
 pub(crate) struct PointTrial {
-    pub(crate) value: Result<PointValue, Refusal>,
+    /// Never a cancellation.
+    pub(crate) value: Result<PointValue, EvalStop>,
     /// With the free work for counting primes, so it may exceed the budget.
     pub(crate) spent_units: u64,
     /// Whether every number was an integer of 128 bits.
@@ -46,6 +47,14 @@ pub(crate) struct PointTrial {
 }
 
 impl PointTrial {
+    pub(crate) fn is_refused(&self, kind: RefusalKind) -> bool {
+        self.value.as_ref().is_err_and(|stop| stop.is_refusal(kind))
+    }
+
+    pub(super) fn is_too_costly(&self) -> bool {
+        self.is_refused(RefusalKind::Work) || self.is_refused(RefusalKind::Size)
+    }
+
     /// Estimates the time of such a point, in units of work. Signed outcomes depend on this rule.
     pub(crate) fn estimated_units(&self, has_routine: bool) -> u64 {
         if has_routine && self.has_only_words {
@@ -54,19 +63,6 @@ impl PointTrial {
             self.spent_units.saturating_add(EXACT_POINT_UNITS)
         }
     }
-}
-
-/// Returns the value of the running sum `index` while its terms are not added up. A point that reads the sum ends with
-/// this refusal, and no outcome holds it. It is one for work, since no form postpones those.
-pub(crate) fn missing_sum(index: usize) -> Carried {
-    Err(Refusal { kind: RefusalKind::Work, message: Words::TooLongLeadIn.of([Message::shown(index)]) })
-}
-
-/// The inverse of [`missing_sum`].
-pub(crate) fn missing_sum_index(refusal: &Refusal) -> Option<usize> {
-    let Message::Words(Words::TooLongLeadIn, arguments) = &refusal.message else { return None };
-    let [Message::Text(index)] = &arguments[..] else { return None };
-    index.parse().ok()
 }
 
 impl PointEvaluator<'_> {
@@ -78,12 +74,7 @@ impl PointEvaluator<'_> {
         carried: &mut Vec<Carried>,
         units: u64,
     ) -> Result<PointTrial, Cancelled> {
-        self.trial_with(
-            Evidence::of_point(self.rules.answers.choices, point, self.has_gate),
-            point,
-            carried,
-            units,
-        )
+        self.trial_with(Evidence::of_point(self.rules.choices, point, self.has_gate), point, carried, units)
     }
 
     /// Like [`Self::trial`] for a scan that carries nothing, without the work for the checksum.
@@ -107,12 +98,8 @@ impl PointEvaluator<'_> {
 
     /// Returns the starts of a `with` among the terms of a table, unless they are refused. They may read its key.
     pub(crate) fn starts_at(&self, point: &[i128]) -> Result<Option<Vec<Carried>>, Cancelled> {
-        let units = self.rules.answers.budget_units(WORK_UNITS_MAX);
-        match fixed_values(&mut self.evaluator(point, units, Evidence::Ignored), &self.starts) {
-            Ok(starts) => Ok(Some(starts)),
-            Err(EvalStop::Refused(_)) => Ok(None),
-            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
-        }
+        let units = self.rules.budget_units(WORK_UNITS_MAX);
+        unless_refused(fixed_values(&mut self.evaluator(point, units, Evidence::Ignored), &self.starts))
     }
 
     fn trial_with(
@@ -133,11 +120,10 @@ impl PointEvaluator<'_> {
         point: &[i128],
         carried: &mut Vec<Carried>,
     ) -> Result<PointTrial, Cancelled> {
-        let value = match self.tried_value(&mut evaluator, point, carried) {
-            Ok(value) => Ok(value),
-            Err(EvalStop::Refused(refusal)) => Err(*refusal),
-            Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
-        };
+        let value = self.tried_value(&mut evaluator, point, carried);
+        if let Err(EvalStop::Cancelled(cancelled)) = value {
+            return Err(cancelled);
+        }
         let uncharged_units = evaluator.work().ranks.as_ref().map_or(0, |account| account.uncharged_units);
         Ok(PointTrial {
             value,
@@ -182,19 +168,18 @@ impl PointEvaluator<'_> {
     ) -> Result<bool, Cancelled> {
         let variable = sum.terms.header.variables.len() - 1;
         let term = [&point[..variable], &[point[variable].saturating_add(sum.offset.into())]].concat();
-        let trial = self.trial(&term, &mut Vec::new(), units)?;
-        Ok(!trial.value.is_err_and(|refusal| matches!(refusal.kind, RefusalKind::Work | RefusalKind::Size)))
+        Ok(!self.trial(&term, &mut Vec::new(), units)?.is_too_costly())
     }
 
     /// Returns which running sums a point reads, and the work for finding that out. Each evaluation may take `units`.
     pub(crate) fn sums_read(&self, point: &[i128], units: u64) -> Result<(SumsRead, u64), Cancelled> {
         let count = self.scan.running.as_ref().map_or(0, |running| running.sums.len());
-        let mut sums: Vec<Carried> = (0..count).map(missing_sum).collect();
+        let mut sums: Vec<Carried> = (0..count).map(|index| Err(EvalStop::MissingSum(index))).collect();
         let mut spent_units = 0;
         for read in 0..count {
             let trial = self.trial(point, &mut sums, units)?;
             spent_units += trial.spent_units;
-            let Some(index) = trial.value.as_ref().err().and_then(missing_sum_index) else {
+            let Err(EvalStop::MissingSum(index)) = trial.value else {
                 let is_counterexample =
                     self.scan.goal == Goal::Holds && trial.value == Ok(PointValue::Boolean(false));
                 let sums_read = match read {

@@ -9,7 +9,7 @@ use rug::Integer;
 
 use super::PointEvaluator;
 use crate::{
-    budget::work::{EvalStop, malformed, refuse, shown},
+    budget::work::{EvalStop, malformed, refuse, shown, unless_refused},
     interpreter::{
         code::{CodeAddress, CodeBuilder},
         evidence::Evidence,
@@ -100,10 +100,9 @@ impl PointEvaluator<'_> {
         if self.variables.get(outer.len()).is_none_or(|code| code.guard.is_none()) {
             return Ok(Some(true));
         }
-        match self.guard(outer, false) {
-            Ok(Truth::Unknown(_)) | Err(EvalStop::Refused(_)) => Ok(None),
-            Ok(truth) => Ok(Some(truth == Truth::True)),
-            Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+        match unless_refused(self.guard(outer, false))? {
+            Some(Truth::Unknown(_)) | None => Ok(None),
+            Some(truth) => Ok(Some(truth == Truth::True)),
         }
     }
 
@@ -111,7 +110,7 @@ impl PointEvaluator<'_> {
         let Some(guard) = self.variables.get(outer.len()).and_then(|code| code.guard) else {
             return Ok(Truth::True);
         };
-        let mut evaluator = self.evaluator(outer, self.rules.point_units, Evidence::Ignored);
+        let mut evaluator = self.evaluator(outer, self.point_units, Evidence::Ignored);
         evaluator.trust_probable_primes(trusts_probable_primes);
         evaluator.truth(guard)
     }
@@ -139,7 +138,7 @@ impl PointEvaluator<'_> {
         variable: &RangeVariable,
         outer: &[i128],
     ) -> Result<VariableValues, EvalStop> {
-        let mut evaluator = self.evaluator(outer, self.rules.point_units, Evidence::Ignored);
+        let mut evaluator = self.evaluator(outer, self.point_units, Evidence::Ignored);
         let word = |value: Integer| {
             value.to_i128().ok_or_else(|| {
                 let message =

@@ -88,7 +88,7 @@ impl TableComputer<'_> {
             let entry = if open.pop_if(|next| *next == offset).is_some() {
                 let point = [key, &[index.into()]].concat();
                 let term = self.stage.evaluator.term(&point, &mut Vec::new(), budget)?;
-                is_last = term.value.as_ref().is_err_and(|refusal| refusal.kind == RefusalKind::Work);
+                is_last = term.is_refused(RefusalKind::Work);
                 Entry { value: term.value.ok().and_then(settled), coverage: term.coverage, turns: term.turns }
             } else {
                 let PackedEntry { value, turns, coverage } = PackedEntry::of(packed);

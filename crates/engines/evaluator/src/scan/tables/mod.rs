@@ -228,10 +228,7 @@ impl TableComputer<'_> {
             let bytes =
                 if let Ok(PointValue::Number(value)) = &term.value { value.owned_bytes() as u64 } else { 0 };
             let is_too_large = self.table.kind == TableKind::Function && bytes * length > LEVEL_BYTES_MAX;
-            if is_too_large
-                || total > affordable
-                || term.value.is_err_and(|refusal| refusal.kind == RefusalKind::Work)
-            {
+            if is_too_large || total > affordable || term.is_refused(RefusalKind::Work) {
                 return Ok(None);
             }
         }

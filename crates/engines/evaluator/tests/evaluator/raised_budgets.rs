@@ -1,4 +1,4 @@
-//! Tests that the values of a scan share their budgets.
+//! Tests that a costly value of a scan gets a raised budget if most other values are cheap.
 
 use arithmetic::control::Control;
 use evaluator::scan;
@@ -21,7 +21,7 @@ fn refused_value(task: &ScanTask, first: u128) -> Option<i128> {
 }
 
 #[test]
-fn a_few_costly_values_borrow_from_the_others() {
+fn a_few_costly_values_get_a_raised_budget() {
     for (statement, first_costly) in [
         (format!("for n in 1..=1000: n % 400 != 0 or {COSTLY}"), 400),
         (format!("for n in 1..=1000: n > 2 or {COSTLY}"), 1),
@@ -46,7 +46,7 @@ fn where_most_values_are_costly_the_same_one_is_refused_in_every_cut() {
 }
 
 #[test]
-fn a_runaway_value_is_refused_after_its_loan() {
+fn a_runaway_value_is_refused_at_its_raised_budget() {
     let task = whole_task("for n in 1..=1000: n != 500 or iterate(x = n, x > 0, x * 2^1000) > 0");
     assert_eq!(refused_value(&task, 0), Some(500));
 }
