@@ -75,12 +75,6 @@ impl Methods {
     }
 }
 
-#[expect(non_upper_case_globals, reason = "the evaluator still compares with these")]
-impl Methods {
-    pub const Eighth: Self = Self::of(Version::Eighth);
-    pub const Newest: Self = Self::of(Version::NEWEST);
-}
-
 impl Default for Methods {
     fn default() -> Self {
         Self::of(Version::NEWEST)

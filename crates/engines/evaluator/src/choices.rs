@@ -25,6 +25,8 @@ pub struct Choices {
     pub(crate) charges_for_copies: bool,
     /// A job may multiply its budgets, and a refusal for work estimates the factor.
     pub(crate) takes_work_factor: bool,
+    /// A refusal for work says where in an integral or a series the budget ran out.
+    pub(crate) locates_denials: bool,
     pub(crate) memory_limit: MemoryLimit,
     pub(crate) refusal_form: RefusalForm,
     pub(crate) wording: Wording,
@@ -53,6 +55,9 @@ pub struct Choices {
     pub(crate) tries_evident_order: bool,
     /// Sides that agree to the compared digits get more precision, which may order them.
     pub(crate) separates_close_sides: bool,
+    /// Of two adjacent counts of agreeing digits, the higher one needs a narrow enclosure of the difference. A value that
+    /// another task has computed may be wide without a known cause.
+    pub(crate) doubts_boundaries: bool,
     /// A value that must be an integer gets more precision than a comparison.
     pub(crate) sharpens_roundings: bool,
     pub(crate) agreement: Agreement,
@@ -185,6 +190,7 @@ const NINTH: Choices = Choices {
     costs: Costs::Flat,
     charges_for_copies: true,
     takes_work_factor: true,
+    locates_denials: true,
     memory_limit: MemoryLimit::PerEvaluation,
     refusal_form: RefusalForm::Template,
     wording: Wording::Cautious,
@@ -200,6 +206,7 @@ const NINTH: Choices = Choices {
     takes_wide_enclosures: true,
     tries_evident_order: true,
     separates_close_sides: true,
+    doubts_boundaries: true,
     sharpens_roundings: true,
     agreement: Agreement::SignificantDigits,
     takes_open_digits: true,
@@ -222,6 +229,7 @@ const NINTH: Choices = Choices {
 
 const EIGHTH: Choices = Choices {
     version: Version::Eighth,
+    locates_denials: false,
     wording: Wording::Assertive,
     continues_ranks: false,
     prices_prime_pi_by_floor: false,
@@ -229,6 +237,7 @@ const EIGHTH: Choices = Choices {
     sums_finite_series: false,
     has_library_bessel_j: false,
     takes_wide_enclosures: false,
+    doubts_boundaries: false,
     marks_rounded_values: false,
     tells_compared_reducers: false,
     lowers_fractions: false,

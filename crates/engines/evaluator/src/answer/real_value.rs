@@ -108,7 +108,7 @@ pub(super) fn enclose_within(
     let start = builder.add(expression, 0);
     let code = builder.finish();
     let mut work = WorkBudget::new(units, control);
-    work.allows_long_values = true;
+    work.methods.allows_long_values = true;
     let arithmetic = Arithmetic::with_limits(aim.rules(), work, aim.limits());
     let mut evaluator = Evaluator::new(&code, arithmetic, Variables::new(&[], &[]), Evidence::Ignored);
     let value = if expression.is_value() { evaluator.value(start) } else { Err(malformed()) };

@@ -8,7 +8,7 @@ use job::expressions::{Message, Words};
 use rug::{Integer, Rational};
 use wire::limits::WORK_FACTOR_MAX;
 
-use super::work::DeniedCharge;
+use super::work::{Denial, WorkBudget};
 
 /// The advice is at least this many times the estimate.
 const MARGIN: u32 = 2;
@@ -79,7 +79,8 @@ impl RangeProgress {
 
 /// The state of an evaluation at the charge that was refused.
 pub(crate) struct WorkSituation<'a> {
-    pub(crate) denied_charge: DeniedCharge,
+    pub(crate) work: &'a WorkBudget<'a>,
+    pub(crate) denial: &'a Denial,
     /// The factor of work that the budget includes.
     pub(crate) factor: u32,
     /// From the outermost to the innermost.
@@ -92,15 +93,23 @@ pub(crate) struct WorkSituation<'a> {
 
 impl WorkSituation<'_> {
     pub(crate) fn message(&self) -> Message {
-        let DeniedCharge { limit, spent, denied, .. } = self.denied_charge;
+        match self.denial.place.as_deref() {
+            Some(place) => Words::WorkWithPlace.of([self.advice(), place.clone()]),
+            None => self.advice(),
+        }
+    }
+
+    fn advice(&self) -> Message {
+        let limit = self.work.limit;
+        let spent = self.work.spent();
         let is_dominant = |spent_before: u64| spent - spent_before >= spent / 2;
-        let has_large_charge = denied >= limit / 2;
+        let has_large_charge = self.denial.units >= limit / 2;
         let blind = self.factor.saturating_mul(BLIND_FACTOR);
         if !has_large_charge && spent >= limit / 2 && self.spent_before_iteration.is_some_and(is_dominant) {
             return self.suggest(Words::EndlessIteration, blind);
         }
 
-        let mut units = Rational::from(spent) + denied;
+        let mut units = Rational::from(spent) + self.denial.units;
         let mut is_estimated = has_large_charge;
         let mut may_stop_early = false;
         // A short search says nothing about its length, and the ranges around it have paid for earlier ones.
@@ -125,11 +134,11 @@ impl WorkSituation<'_> {
     }
 
     fn shown_limit(&self) -> Message {
-        Message::shown(self.denied_charge.limit * self.denied_charge.growth)
+        Message::shown(self.work.limit * self.denial.growth)
     }
 
     fn factor_for(&self, units: &Rational) -> u32 {
-        let factor = Rational::from(units * self.factor) / self.denied_charge.limit.max(1);
+        let factor = Rational::from(units * self.factor) / self.work.limit.max(1);
         Integer::from(factor.ceil_ref()).to_u32().unwrap_or(u32::MAX)
     }
 

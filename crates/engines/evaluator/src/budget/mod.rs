@@ -4,6 +4,7 @@
 //! estimate that a refusal for work gives (`advice`). It knows no values.
 
 pub(crate) mod advice;
+pub(crate) mod enclosures;
 pub(crate) mod history;
 pub(crate) mod rules;
 pub(crate) mod wording;

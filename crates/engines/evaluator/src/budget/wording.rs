@@ -12,7 +12,7 @@ use job::{
     expressions::{Message, Refusal, Words},
 };
 
-use super::work::{EvalStop, WorkBudget};
+use super::work::EvalStop;
 
 /// The functions of real numbers that have a usual extension to complex ones.
 const EXTENDED_TO_COMPLEX: [&str; 7] =
@@ -27,18 +27,6 @@ pub(crate) fn worded(version: Version, stop: EvalStop) -> EvalStop {
         }
         stop => stop,
     }
-}
-
-/// Blames an open question on a wide enclosure, if there is one. More digits would not settle it.
-#[cold]
-pub(crate) fn with_wide_cause(work: &WorkBudget<'_>, mut stop: EvalStop) -> EvalStop {
-    if let Some(cause) = work.wide_cause.as_deref()
-        && let EvalStop::Refused(refusal) = &mut stop
-        && let Message::Words(Words::Unsettled, arguments) = &refusal.message
-    {
-        refusal.message = Words::TooWide.of([arguments[0].clone(), cause.clone()]);
-    }
-    stop
 }
 
 fn reworded(message: Message) -> Message {

@@ -11,6 +11,7 @@ use job::expressions::{Message, Refusal, RefusalKind, Words};
 use rug::{Integer, Rational};
 use wire::limits::{EVALUATION_HELD_BITS_MAX, EXACT_BITS_MAX};
 
+use super::enclosures::{EnclosureMethods, Shortfalls};
 use crate::ranks::RankAccount;
 
 /// The reason that an evaluation ends without a value.
@@ -72,14 +73,14 @@ pub(crate) fn malformed() -> EvalStop {
 }
 
 /// A charge that a budget has refused.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct DeniedCharge {
-    /// The factor of [`BudgetGrowth`] that applied to the charge, or 1. The other fields do not include it.
-    pub(crate) growth: u64,
-    pub(crate) limit: u64,
-    pub(crate) spent: u64,
-    /// The charge, and any further work that is known to follow it.
-    pub(super) denied: u64,
+#[derive(Debug)]
+pub(crate) struct Denial {
+    /// The charge, and any further work that is known to follow it, in units of the plain budget.
+    pub(super) units: u64,
+    /// The factor of [`BudgetGrowth`] that applied to the charge, or 1.
+    pub(super) growth: u64,
+    /// Where in an integral or a series the charge was refused.
+    pub(super) place: Option<Box<Message>>,
 }
 
 /// Makes a budget larger for the enclosures that many digits need. All other work keeps the plain budget, so a
@@ -98,24 +99,15 @@ pub(crate) struct BudgetGrowth {
 #[derive(Debug)]
 pub(crate) struct WorkBudget<'c> {
     control: &'c Control,
-    limit: u64,
+    pub(super) limit: u64,
     remaining: u64,
-    denied: Option<u64>,
-    paid_tables: Vec<Table>,
-    /// `None` in the versions that charge each `prime_pi` and `prime` alone.
-    pub(crate) ranks: Option<RankAccount>,
-    /// Whether an enclosure has stayed wider than its precision, because its share of the budget did not suffice.
-    pub(crate) has_fallen_short: bool,
-    /// The cause of the first wide enclosure: one that no precision narrows, because the bound on a tail falls too slowly.
-    pub(crate) wide_cause: Option<Box<Message>>,
-    /// Whether a value may be wide without a known cause, because another task has computed it.
-    pub(crate) doubts_boundaries: bool,
-    /// Where in an integral or a series the charge was refused.
-    pub(crate) denied_place: Option<Box<Message>>,
-    /// Whether special functions use their methods for long values. Answers do not, because their costs are versioned.
-    pub(crate) allows_long_values: bool,
     pub(crate) growth: Option<BudgetGrowth>,
-    denied_growth: u64,
+    paid_tables: Vec<Table>,
+    /// The earlier arguments of `prime_pi` and `prime`, which make later calls cheaper. `None` charges each call alone.
+    pub(crate) ranks: Option<RankAccount>,
+    denial: Option<Denial>,
+    pub(crate) methods: EnclosureMethods,
+    pub(crate) shortfalls: Shortfalls,
 }
 
 impl<'c> WorkBudget<'c> {
@@ -125,16 +117,12 @@ impl<'c> WorkBudget<'c> {
             control,
             limit,
             remaining: limit,
-            denied: None,
+            growth: None,
             paid_tables: Vec::new(),
             ranks: None,
-            has_fallen_short: false,
-            wide_cause: None,
-            doubts_boundaries: false,
-            denied_place: None,
-            allows_long_values: false,
-            growth: None,
-            denied_growth: 1,
+            denial: None,
+            methods: EnclosureMethods::default(),
+            shortfalls: Shortfalls::default(),
         }
     }
 
@@ -163,9 +151,7 @@ impl<'c> WorkBudget<'c> {
     /// Returns the refusal for a charge of `units`.
     #[cold]
     pub(crate) fn deny(&mut self, units: u64) -> EvalStop {
-        self.denied = Some(units);
-        self.denied_place = None;
-        self.denied_growth = 1;
+        self.denial = Some(Denial { units, growth: 1, place: None });
         refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))
     }
 
@@ -173,22 +159,20 @@ impl<'c> WorkBudget<'c> {
     /// times.
     pub(crate) fn multiply_need(&mut self, spent_before: u64, times: u64) {
         let done = self.spent() - spent_before;
-        if let Some(denied) = &mut self.denied {
-            *denied = denied.saturating_add(done).saturating_mul(times).saturating_sub(done);
+        if let Some(denial) = &mut self.denial {
+            denial.units = denial.units.saturating_add(done).saturating_mul(times).saturating_sub(done);
         }
     }
 
-    pub(crate) fn denied_charge(&self) -> Option<DeniedCharge> {
-        self.denied.map(|denied| DeniedCharge {
-            growth: self.denied_growth,
-            limit: self.limit,
-            spent: self.spent(),
-            denied,
-        })
+    /// If a charge was refused, records where in an integral or a series that happened.
+    pub(crate) fn locate_denial(&mut self, place: Message) {
+        if let Some(denial) = &mut self.denial {
+            denial.place = Some(Box::new(place));
+        }
     }
 
-    pub(crate) fn has_wide_value(&self) -> bool {
-        self.wide_cause.is_some()
+    pub(crate) fn denial(&self) -> Option<&Denial> {
+        self.denial.as_ref()
     }
 
     pub(crate) fn control(&self) -> &'c Control {
@@ -219,9 +203,9 @@ impl<'c> WorkBudget<'c> {
         let result = self.without_growth(enclose);
         self.limit /= factor;
         self.remaining /= factor;
-        if result.is_err() {
-            self.denied = self.denied.map(|units| units.div_ceil(factor));
-            self.denied_growth = factor;
+        if let (Err(_), Some(denial)) = (&result, &mut self.denial) {
+            denial.units = denial.units.div_ceil(factor);
+            denial.growth = factor;
         }
         result
     }
@@ -235,7 +219,7 @@ impl<'c> WorkBudget<'c> {
     }
 
     /// Runs an optional computation with `1 / shares` of the remaining budget. Returns `None` if the
-    /// computation exhausts that share or is refused for any other reason.
+    /// computation exhausts that share or is refused for any other reason. A denial within the share is forgotten.
     pub(crate) fn attempt<T>(
         &mut self,
         shares: u64,
@@ -246,8 +230,8 @@ impl<'c> WorkBudget<'c> {
             remaining: allowance,
             paid_tables: std::mem::take(&mut self.paid_tables),
             ranks: self.ranks.take(),
-            wide_cause: self.wide_cause.take(),
-            denied_place: None,
+            shortfalls: std::mem::take(&mut self.shortfalls),
+            denial: self.denial.as_ref().map(|denial| Denial { place: None, ..*denial }),
             growth: self.growth.map(|growth| BudgetGrowth { bits_max: growth.optional_bits_max, ..growth }),
             ..*self
         };
@@ -255,8 +239,7 @@ impl<'c> WorkBudget<'c> {
         self.remaining -= allowance - part.remaining;
         self.ranks = part.ranks;
         self.paid_tables = part.paid_tables;
-        self.has_fallen_short = part.has_fallen_short;
-        self.wide_cause = part.wide_cause;
+        self.shortfalls = part.shortfalls;
         match result {
             Ok(found) => Ok(Some(found)),
             Err(EvalStop::Refused(_)) => Ok(None),

@@ -6,7 +6,7 @@ mod scans;
 mod sides;
 
 use expression::{BinaryOperator, Comparison, Function, Limit, Slot};
-use job::expressions::{Coverage, RefusalKind, Uncertainty, Words};
+use job::expressions::{Coverage, RefusalKind, Uncertainty};
 use wire::limits::EVALUATION_HELD_BITS_MAX;
 
 use super::{
@@ -21,7 +21,7 @@ use super::{
 use crate::{
     budget::{
         advice::WorkSituation,
-        wording::{with_wide_cause, worded},
+        wording::worded,
         work::{EvalStop, WorkBudget, check_held, malformed, refuse},
     },
     checksum::SideRule,
@@ -702,16 +702,19 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Words a refusal as this version of answers does. Each refusal of an operation passes here before it leaves.
-    fn word(&self, stop: EvalStop) -> EvalStop {
-        worded(self.arithmetic.rules.choices.version, with_wide_cause(&self.arithmetic.work, stop))
+    #[cold]
+    fn word(&self, mut stop: EvalStop) -> EvalStop {
+        if let EvalStop::Refused(refusal) = &mut stop {
+            self.arithmetic.work.shortfalls.blame_wide_value(&mut refusal.message);
+        }
+        worded(self.arithmetic.rules.choices.version, stop)
     }
 
     /// Like [`Self::word`], and suggests a factor in a refusal for work. `address` is that of the refused operation.
     #[cold]
     fn advise(&self, stop: EvalStop, address: Option<CodeAddress>) -> EvalStop {
-        let rules = self.arithmetic.rules;
-        let (EvalStop::Refused(_), Some(denied_charge)) = (&stop, self.arithmetic.work.denied_charge())
-        else {
+        let Arithmetic { work, rules, .. } = &self.arithmetic;
+        let (EvalStop::Refused(_), Some(denial)) = (&stop, work.denial()) else {
             return self.word(stop);
         };
         if !rules.choices.takes_work_factor {
@@ -719,16 +722,13 @@ impl<'a> Evaluator<'a> {
         }
         let address = self.returns.first().copied().or(address);
         let situation = WorkSituation {
-            denied_charge,
+            work,
+            denial,
             factor: rules.work_factor(),
             ranges: self.loops.progress(),
             spent_before_iteration: self.loops.spent_before_iteration(),
             later_reducers: address.map_or(0, |address| self.code.reducers_after(address)),
         };
-        let message = match self.arithmetic.work.denied_place.as_deref() {
-            Some(place) => Words::WorkWithPlace.of([situation.message(), place.clone()]),
-            None => situation.message(),
-        };
-        self.word(refuse(RefusalKind::Work, message))
+        self.word(refuse(RefusalKind::Work, situation.message()))
     }
 }

@@ -227,7 +227,7 @@ fn side_bytes(arithmetic: &mut Arithmetic<'_>, value: &TermValue) -> Result<Vec<
             .concat());
         }
         // More work on a wide value would seldom give these digits.
-        TermValue::Enclosed(_) if value.has_limit() && work.has_wide_value() => {
+        TermValue::Enclosed(_) if value.has_limit() && work.shortfalls.has_wide_value() => {
             try_leading_digits(work, value, SIDE_DIGITS, PRECISION_BITS_FIRST)?.ok()
         }
         // Its code may be long, and its interval may be fixed, so the last precision would be wasted on it.

@@ -10,7 +10,7 @@
 mod divisors;
 mod ecm;
 pub(crate) mod factor;
-pub(crate) mod history;
+mod history;
 mod modular;
 mod probable;
 mod proof;
@@ -24,14 +24,14 @@ use self::{
     probable::{is_lucas_probable_prime, is_mersenne_prime, is_strong_probable_prime},
     proof::{PROOF_SHARES, ProofRules},
 };
-pub(crate) use crate::words::is_prime_u64;
 use crate::{
     budget::work::{EvalStop, WorkBudget, integer_bits, linear_units, product_units, refuse, shown},
-    words,
+    choices::PrimalityTest,
+    words::{self, is_prime_u64},
 };
 
 /// Miller-Rabin bases that are deterministic for every odd number below [`DETERMINISTIC_BOUND`].
-pub(crate) const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
+const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
 /// The smallest strong pseudoprime to all of [`BASES_WIDE`].
 const DETERMINISTIC_BOUND: u128 = 3_317_044_064_679_887_385_961_981;
 /// Trial division tries the primes below the number's bit length, and below this.
@@ -55,8 +55,20 @@ impl From<bool> for Primality {
     }
 }
 
-/// Tests `n` for primality.
-pub(crate) fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
+/// Tests `n` for `is_prime`.
+pub(crate) fn primality_by(
+    test: PrimalityTest,
+    work: &mut WorkBudget<'_>,
+    n: &Integer,
+) -> Result<Primality, EvalStop> {
+    match test {
+        PrimalityTest::Unbounded => primality(work, n),
+        PrimalityTest::Bounded => history::bounded_primality(work, n),
+        PrimalityTest::Pocklington => history::is_prime_by_pocklington(work, n).map(Primality::from),
+    }
+}
+
+fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
     RULES.primality(work, n, PROOF_SHARES)
 }
 

@@ -55,7 +55,8 @@ impl ClosedArithmetic {
         // A value that remembers its enclosure would seem to cost nothing from then on.
         arithmetic.sharing.freeze();
         self.remaining_units = arithmetic.work.remaining();
-        let is_narrow = !arithmetic.work.has_fallen_short && !arithmetic.work.has_wide_value();
+        let is_narrow =
+            !arithmetic.work.shortfalls.has_run_out && !arithmetic.work.shortfalls.has_wide_value();
         Some((result.filter(|_| is_narrow)?, arithmetic.work.spent()))
     }
 

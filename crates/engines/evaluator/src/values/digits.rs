@@ -176,7 +176,7 @@ pub(crate) fn value_text(
     if value.has_limit() {
         enclose_value(work, value, limits.limit_bits())?;
     }
-    if work.has_wide_value()
+    if work.shortfalls.has_wide_value()
         && value.is_shared()
         && let EnclosureResult::Within(interval) = enclose_value(work, value, limits.fixed_bits)?
     {
@@ -195,7 +195,7 @@ pub(crate) fn value_text(
         });
     }
     let leading = leading_digits(work, value, count, limits.last_bits);
-    if work.has_fallen_short && !is_settled(work, value, &leading, count)? {
+    if work.shortfalls.has_run_out && !is_settled(work, value, &leading, count)? {
         return Err(work.deny(0));
     }
     let text = match (leading?, value) {

@@ -60,7 +60,7 @@ pub(crate) fn compare(
             return Ok(Truth::Unknown(Uncertainty::NearZero(-digits.cast_signed())));
         }
         Relation::Agree => return Ok(Truth::Unknown(Uncertainty::SidesAgree)),
-        Relation::Blurred(closeness, _) if arithmetic.work.has_wide_value() => {
+        Relation::Blurred(closeness, _) if arithmetic.work.shortfalls.has_wide_value() => {
             let Some(ordering) = closeness.ordering else {
                 let refusal = || unsettled(Words::SidesOverlap, arithmetic.limits.last_bits);
                 return closeness.wide_uncertainty(digits).map(Truth::Unknown).ok_or_else(refusal);
@@ -69,7 +69,7 @@ pub(crate) fn compare(
             return Ok((operator.accepts(ordering) != is_negated).into());
         }
         Relation::Blurred(closeness, _)
-            if arithmetic.work.has_fallen_short && !closeness.is_telling(digits) =>
+            if arithmetic.work.shortfalls.has_run_out && !closeness.is_telling(digits) =>
         {
             return Err(arithmetic.work.deny(0));
         }
@@ -113,7 +113,7 @@ fn relation(
             let closeness = sharpen(work, [left, right], closeness, limits.last_bits, digits, is_equation)?;
             Ok(closeness
                 .apart()
-                .filter(|_| !work.has_wide_value())
+                .filter(|_| !work.shortfalls.has_wide_value())
                 .unwrap_or(Relation::Blurred(closeness, reason)))
         }
         Relation::Agree if rules.choices.separates_close_sides => {
@@ -135,8 +135,7 @@ pub(crate) fn primality(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> 
     }
     arithmetic.charge_logic()?;
     let integer = value.integer().ok_or_else(|| refuse(RefusalKind::Type, Words::PrimeOfInteger))?;
-    let test = history::primality_test(arithmetic.rules.choices.version).unwrap_or(prime::primality);
-    test(&mut arithmetic.work, &integer)
+    prime::primality_by(arithmetic.rules.choices.primality_test, &mut arithmetic.work, &integer)
 }
 
 pub(crate) fn is_square(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> Result<bool, EvalStop> {

@@ -276,7 +276,7 @@ pub(crate) fn sharpen(
             if closeness != earlier || bits < 2 * reached_bits {
                 continue;
             }
-            if work.has_wide_value() {
+            if work.shortfalls.has_wide_value() {
                 break;
             }
             let AgreeingDigits { fewest, most } = closeness.significant;
@@ -348,8 +348,9 @@ impl Distance {
     fn may_be_boundary(&self, work: &WorkBudget<'_>) -> bool {
         const KNOWN_BITS_MIN: u32 = 32;
         let Interval { low, high } = &self.difference;
-        !work.doubts_boundaries
-            || (!work.has_wide_value() && (Float::with_val(COUNT_BITS, high - low) << KNOWN_BITS_MIN) < *low)
+        !work.methods.doubts_boundaries
+            || (!work.shortfalls.has_wide_value()
+                && (Float::with_val(COUNT_BITS, high - low) << KNOWN_BITS_MIN) < *low)
     }
 
     fn agreement(&self) -> AgreeingDigits {

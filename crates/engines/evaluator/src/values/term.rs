@@ -82,8 +82,8 @@ impl<'c> Arithmetic<'c> {
     }
 
     pub(crate) fn with_limits(rules: AnswerRules, mut work: WorkBudget<'c>, limits: PrecisionLimits) -> Self {
-        work.doubts_boundaries = rules.choices.version.says_only_what_is_known();
-        work.ranks = rules.choices.version.dialect().has_general_rewrites().then(RankAccount::default);
+        work.methods.doubts_boundaries = rules.choices.doubts_boundaries;
+        work.ranks = rules.choices.continues_ranks.then(RankAccount::default);
         let costs = match rules.choices.costs {
             Costs::Flat => FLAT_COSTS,
             Costs::BySize => history::COSTS_BY_SIZE,

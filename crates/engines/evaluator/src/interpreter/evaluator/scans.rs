@@ -66,8 +66,7 @@ impl<'a> Evaluator<'a> {
 
     /// Returns the answer that takes the place of a refusal, if there is one. That is mostly a request.
     pub(crate) fn answer_instead(&mut self, refusal: &Refusal) -> Result<Option<Answer>, EvalStop> {
-        let is_out_of_work =
-            refusal.kind == RefusalKind::Work && self.arithmetic.work.denied_charge().is_some();
+        let is_out_of_work = refusal.kind == RefusalKind::Work && self.arithmetic.work.denial().is_some();
         let interruption =
             if is_out_of_work { Interruption::OutOfWork } else { Interruption::Refused(refusal) };
         let Some((requests, state)) = self.line() else { return Ok(None) };

@@ -1,10 +1,11 @@
-//! Keeps the primality test of the second and third answer version, whose quick test the first version shares. Nothing
-//! here may change, not even a charge to the work budget, because signed outcomes depend on it.
+//! Keeps the primality tests of the versions 1 to 3 of answers. Nothing here may change, not even a charge to the work
+//! budget, because signed outcomes depend on it.
 //!
-//! It takes at most [`PRIME_BITS_MAX`] bits, and computes two powers for each prime factor in a proof.
+//! They share a quick test, which takes at most [`PRIME_BITS_MAX`] bits. The first version then tries Pocklington's
+//! criterion. The other two try the method of [`proof`], with two powers for each prime factor.
 
 use job::expressions::{Message, RefusalKind, Words};
-use rug::{Integer, integer::IsPrime};
+use rug::{Complete, Integer, integer::IsPrime};
 use wire::limits::PRIME_BITS_MAX;
 
 use super::{
@@ -18,18 +19,21 @@ use crate::{
 };
 
 /// With this many repetitions, GMP runs the Baillie-PSW test and no further Miller-Rabin test.
-pub(crate) const BAILLIE_PSW_REPETITIONS: u32 = 24;
+const BAILLIE_PSW_REPETITIONS: u32 = 24;
 /// The number of bases tried for each prime factor q. A base fails with probability 1/q.
 const BASES: u32 = 64;
+/// The trial division bound for factoring n - 1 in Pocklington's criterion.
+const TRIAL_LIMIT: u32 = 1 << 16;
 
 pub(super) const RULES: ProofRules = ProofRules { quick_test, curve_units: ecm::general_units, conclude };
 
-pub(crate) fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
+/// Tests `n` as the second and the third version do.
+pub(super) fn bounded_primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
     RULES.primality(work, n, proof::PROOF_SHARES)
 }
 
 /// Returns whether `n` is prime, or `None` if the quick tests prove neither answer.
-pub(crate) fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
+fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
     if *n < 2 {
         return Ok(Some(false));
     }
@@ -64,7 +68,7 @@ pub(crate) fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Optio
 }
 
 /// Returns the cost of a modular exponentiation with a modulus of `bits` bits.
-pub(crate) fn power_units(bits: u64) -> u64 {
+fn power_units(bits: u64) -> u64 {
     3 * bits * product_units(bits)
 }
 
@@ -140,4 +144,94 @@ fn irrational_part(n: &Integer, base: u32, d: u32, exponent: &Integer) -> Intege
         }
     }
     b
+}
+
+/// Tests `n` as the first version does, which refuses a number that it cannot prove.
+pub(super) fn is_prime_by_pocklington(work: &mut WorkBudget<'_>, n: &Integer) -> Result<bool, EvalStop> {
+    if let Some(is_prime) = quick_test(work, n)? {
+        return Ok(is_prime);
+    }
+    let bits = integer_bits(n);
+    match pocklington(work, n)? {
+        Some(verdict) => Ok(verdict),
+        None => Err(refuse(
+            RefusalKind::Work,
+            Message::Text(format!(
+                "`is_prime` of an integer of {bits} bits that passes every quick test but cannot be proven prime \
+                 here; only primes below 3.3e24, of the form 2^p - 1, or with many small factors in n - 1 can"
+            )),
+        )),
+    }
+}
+
+/// Applies Pocklington's criterion: n is prime if the factored part of n - 1 exceeds sqrt(n) and each of its
+/// primes q has a base a with a^(n-1) = 1 modulo n and gcd(a^((n-1)/q) - 1, n) = 1. Returns `None` if the
+/// criterion is inconclusive.
+fn pocklington(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
+    let n_minus_one = Integer::from(n - 1u32);
+    let bits = integer_bits(n);
+    work.charge(u64::from(TRIAL_LIMIT) * (20 + bits / 64))?;
+    let (mut primes, cofactor) = trial_factors(&n_minus_one);
+    let mut factored = Integer::from(&n_minus_one / &cofactor);
+    if let Some(cofactor_u64) = cofactor.to_u64()
+        && cofactor_u64 > 1
+        && is_prime_u64(cofactor_u64)
+    {
+        primes.push(cofactor.clone());
+        factored *= &cofactor;
+    }
+    if factored.square_ref().complete() <= *n && cofactor.to_u64().is_none() {
+        work.charge(4 * power_units(bits))?;
+        // The cofactor may be a large prime. It is smaller than n, so it can be proven recursively.
+        if cofactor.is_probably_prime(BAILLIE_PSW_REPETITIONS) == IsPrime::No
+            || !is_prime_by_pocklington(work, &cofactor)?
+        {
+            return Ok(None);
+        }
+        factored *= &cofactor;
+        primes.push(cofactor);
+    }
+    if factored.square_ref().complete() <= *n {
+        return Ok(None);
+    }
+    for prime in &primes {
+        let mut has_witness = false;
+        for base in BASES_WIDE {
+            work.charge(2 * power_units(bits))?;
+            let Ok(fermat_power) = Integer::from(base).pow_mod(&n_minus_one, n) else {
+                return Ok(Some(false));
+            };
+            if fermat_power != 1 {
+                return Ok(Some(false));
+            }
+            let part = Integer::from(&n_minus_one / prime);
+            let Ok(power) = Integer::from(base).pow_mod(&part, n) else { return Ok(Some(false)) };
+            let divisor = (power - 1u32).gcd(n);
+            if divisor == 1 {
+                has_witness = true;
+                break;
+            }
+            if divisor != *n {
+                return Ok(Some(false));
+            }
+        }
+        if !has_witness {
+            return Ok(None);
+        }
+    }
+    Ok(Some(true))
+}
+
+/// Returns the distinct small prime factors of `number` and the remaining cofactor.
+fn trial_factors(number: &Integer) -> (Vec<Integer>, Integer) {
+    let mut primes = Vec::new();
+    let mut cofactor = number.clone();
+    for candidate in std::iter::once(2).chain((3..TRIAL_LIMIT).step_by(2)) {
+        if cofactor.is_divisible_u(candidate) {
+            let prime = Integer::from(candidate);
+            cofactor.remove_factor_mut(&prime);
+            primes.push(prime);
+        }
+    }
+    (primes, cofactor)
 }

@@ -16,6 +16,7 @@ use rug::Rational;
 use super::{EnclosedTerm, EnclosureResult, PRECISION_BITS_FIRST, PrecisionLimits, run_steps};
 use crate::{
     budget::work::{EvalStop, WorkBudget, malformed},
+    choices::Choices,
     reals::special,
 };
 
@@ -44,7 +45,7 @@ pub(crate) struct AnalyticTerm {
     pub(crate) inputs: Vec<EnclosedTerm>,
     pub(crate) exact_call: ExactCall,
     pub(crate) limits: PrecisionLimits,
-    pub(crate) methods: Methods,
+    pub(crate) choices: &'static Choices,
     pub(crate) held_bits: u64,
     pub(crate) remembered: RwLock<RememberedRectangle>,
 }
@@ -101,7 +102,7 @@ impl AnalyticTerm {
                 {
                     narrower.intersection(&rectangle)
                 } else {
-                    work.has_fallen_short = true;
+                    work.shortfalls.has_run_out = true;
                     bits = u32::MAX;
                     rectangle
                 }
@@ -126,8 +127,8 @@ impl AnalyticTerm {
             ComplexPart::Real => rectangle.re.with_bits(precision_bits),
             ComplexPart::Imaginary => rectangle.imaginary_part().with_bits(precision_bits),
         };
-        if !work.has_wide_value() {
-            work.wide_cause = wide_cause.clone().map(Box::new);
+        if !work.shortfalls.has_wide_value() {
+            work.shortfalls.wide_cause = wide_cause.clone().map(Box::new);
         }
         if !earlier.is_frozen && bits > earlier.bits {
             *self.remembered.write().unwrap_or_else(PoisonError::into_inner) =
@@ -164,7 +165,7 @@ impl AnalyticTerm {
         wide_cause: &mut Option<Message>,
     ) -> Result<Result<Complex, IntervalError>, EvalStop> {
         // A job of digits promises all of them.
-        let takes_wide = self.methods == Methods::Newest && !work.allows_long_values;
+        let takes_wide = self.choices.takes_wide_enclosures && !work.methods.allows_long_values;
         let mut host = TermHost {
             term: self,
             work,
@@ -263,12 +264,12 @@ impl Host for TermHost<'_, '_> {
     }
 
     fn note_stop(&mut self, place: Message) {
-        if self.term.problem.is_limit() && self.methods() == Methods::Newest {
-            self.work.denied_place = Some(Box::new(place));
+        if self.term.problem.is_limit() && self.term.choices.locates_denials {
+            self.work.locate_denial(place);
         }
     }
 
     fn methods(&self) -> Methods {
-        self.term.methods
+        self.term.choices.methods()
     }
 }

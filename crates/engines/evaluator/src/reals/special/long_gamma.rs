@@ -31,7 +31,7 @@ const GUARD_BITS: u32 = 64;
 const BLOCK_STEPS: u32 = 32;
 
 pub(crate) fn takes(work: &WorkBudget<'_>, x: &Interval) -> bool {
-    work.allows_long_values && x.bits() >= BITS_MIN && x.low > -ARGUMENT_MAX && x.high < ARGUMENT_MAX
+    work.methods.allows_long_values && x.bits() >= BITS_MIN && x.low > -ARGUMENT_MAX && x.high < ARGUMENT_MAX
 }
 
 /// `x` is no pole.

@@ -83,7 +83,7 @@ fn accelerated(work: &mut WorkBudget<'_>, s: &Interval) -> SpecialResult {
     let prime_units = 4 * elementary_units(bits.into());
     let term_units = 800 + 3 * product_units(bits.into());
     let units = u64::from(primes) * prime_units + u64::from(terms) * term_units;
-    if work.allows_long_values && bits <= LONG_BITS_MAX {
+    if work.methods.allows_long_values && bits <= LONG_BITS_MAX {
         work.charge(units)?;
     } else {
         charge_call(work, Function::Zeta, bits, units)?;
@@ -100,7 +100,7 @@ fn accelerated(work: &mut WorkBudget<'_>, s: &Interval) -> SpecialResult {
     let mut coefficient = Integer::from(1);
     // The error of at most 1 / d, times d.
     let mut sum = Interval { low: Float::with_val(bits, -1), high: Float::with_val(bits, 1) };
-    let quarters = quarters(s).filter(|_| work.allows_long_values);
+    let quarters = quarters(s).filter(|_| work.methods.allows_long_values);
     let mut powers = Vec::new();
     for k in 1..=terms {
         work.charge(0)?;

@@ -149,7 +149,7 @@ impl Lifting {
             inputs: self.inputs,
             exact_call: exact_function::call,
             limits,
-            methods: arithmetic.rules.choices.methods(),
+            choices: arithmetic.rules.choices,
             held_bits: self.number_bits
                 + NODE_BITS * self.builder.node_count() as u64
                 + 2 * u64::from(limits.last_bits),
