@@ -8,7 +8,7 @@
 //! 3. Move the code that only old versions run to a module `history` beside the live code.
 
 use analysis::Methods;
-use expression::Dialect;
+use expression::{Dialect, Scan};
 use job::answers::Version;
 
 /// The behaviour of one version of answers, where versions differ.
@@ -314,6 +314,13 @@ impl Choices {
             Version::Eighth => &EIGHTH,
             Version::Ninth => &NINTH,
         }
+    }
+
+    /// Returns the choices of the first version with the dialect of `scan`. They may be older than those of its task: a
+    /// range in a batch has the basic dialect in every version.
+    pub(crate) fn of_scan(scan: &Scan) -> &'static Self {
+        let earlier = [&FIRST, &FOURTH, &SEVENTH, &EIGHTH];
+        earlier.into_iter().find(|row| row.dialect() == scan.dialect).unwrap_or(&NINTH)
     }
 
     /// Returns the grammar of statements.

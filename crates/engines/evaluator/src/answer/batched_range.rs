@@ -10,7 +10,7 @@ use crate::{
         rules::AnswerRules,
         work::{EvalStop, refuse},
     },
-    interpreter::evidence::range_checksum,
+    checksum::history::range_checksum,
     points::point::{PointEvaluator, PointSetup, PointValue, Untested},
 };
 

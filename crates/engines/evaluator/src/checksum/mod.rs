@@ -4,13 +4,13 @@
 //!
 //! 1. the variables of the point;
 //! 2. outside loops, both sides of every comparison, and the argument and then the result of `is_prime` and `is_square`;
-//! 3. at the end of each loop that stands in no other, the number of its turns;
+//! 3. at the end of each outermost loop, the number of its turns;
 //! 4. the term of a `sum`, `product`, `min` or `max`.
 //!
-//! A [`SideRule`] says what stands for a side that is no integer.
+//! A [`SideRule`] says what the state absorbs for a side that is not an integer.
 //!
-//! A loop is a reducer or an iteration, with its bounds or its start. Its turns are the points that it has begun, filtered
-//! or not, or the evaluations of `next`.
+//! A loop is a reducer with its bounds, or an iteration with its start. The turns of a reducer are the points that it has
+//! begun, including those that its filter rejects. The turns of an iteration are the evaluations of `next`.
 //!
 //! A value is taken modulo 2^128, as four 32-bit limbs from the lowest. All arithmetic is modulo 2^32, so it suits
 //! vector units and every GPU:
@@ -21,17 +21,18 @@
 //! state  = state xor (state >> STATE_SHIFT)
 //! ```
 //!
-//! Each step is a bijection of the state, and of each limb. The final state is the checksum of the point.
+//! The new state is a bijection of the old state, and of each single limb. The final state is the checksum of the point.
 //!
-//! From version 7 of answers on, a point that the scan's [gate](expression::Gate) rejects has the checksum 0. A routine
-//! gets that by absorbing only [`STATE_START`].
+//! A point that the scan's [gate](expression::Gate) rejects has the checksum 0. A routine gets that by absorbing only
+//! [`STATE_START`].
 
+pub(crate) mod history;
 mod sides;
 
 pub(crate) use self::sides::fraction_words;
 pub use self::sides::{NEARNESS_SCALE, PrecisePoints, SideRule};
 
-/// All are odd.
+/// The factors are odd, so a change in one limb always changes the folded value.
 pub const FOLD_FACTORS: [u32; 4] = [1, 0x85eb_ca6b, 0xc2b2_ae35, 0x27d4_eb2f];
 pub const STATE_START: u32 = 0x1656_67b1;
 pub const STATE_FACTOR: u32 = 0x9e37_79b1;

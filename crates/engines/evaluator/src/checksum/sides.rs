@@ -1,28 +1,30 @@
-//! Defines what the [checksum](super::FoldedChecksum) of a point takes of sides that are no integers. From version 9 of
-//! answers on, routines can compute that.
+//! Defines what a point's [checksum](super::FoldedChecksum) absorbs for a side of a comparison that is not an integer.
+//! The values are chosen so that routines can compute them.
 //!
 //! **A fraction** gives two values: its floor, and the floor of [`NEARNESS_SCALE`] over its distance from the nearest
 //! integer. Neither needs the lowest terms.
 //!
 //! **In a scan [with real terms](Scan::has_real_terms)**, a routine does not know the digits of a side, or even whether it
-//! is exact. There the checksum takes, outside loops:
+//! is exact. Outside loops, the checksum then absorbs:
 //!
-//! - each integer value of a function that [is evidence](Function::is_evidence), except within the gate, and unless a
-//!   table holds a constant term with that function;
-//! - for each comparison the [size word](crate::ball::size_word) of the lower ends of its sides' first enclosures;
-//! - both sides in full instead, if one is complex, if one is enclosed and those enclosures do not order them, or if the
-//!   point is a [precise one](PrecisePoints). A routine defers all of these.
+//! - each integer result of a function that [is evidence](Function::is_evidence). Calls within the gate are left out, and
+//!   so is every function that occurs in a tabulated constant term;
+//! - for each comparison, the [size word](crate::ball::size_word) of the lower ends of both sides' first enclosures;
+//! - both sides in full instead of that word, if a side is complex, if a side is enclosed and the first enclosures do not
+//!   decide the order, or if the point is [precise](PrecisePoints). A routine defers these points.
 //!
-//! A term of a [real record](Scan::seeks_real_record) gives the size word of itself and 0.
+//! A term of a [real minimum or maximum](Scan::seeks_real_record) gives `size_word(term, 0)`.
 
 use expression::{Function, PostfixStep, Scan};
 use rug::{Integer, Rational};
+
+use crate::choices::Choices;
 
 pub const NEARNESS_SCALE: u32 = 1 << 12;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SideRule {
-    /// Up to version 8, every side that is no integer gives a digest.
+    /// Every side that is not an integer gives a digest, which no routine can compute.
     Digests,
     Fractions,
     Reals {
@@ -32,8 +34,8 @@ pub enum SideRule {
     },
 }
 
-/// The points whose key is that of the first point of the scan's box. A key is a polynomial in [`Self::FACTOR`] modulo
-/// [`Self::MODULUS`], whose coefficients are the variables. The last variable is its constant term.
+/// A sparse sample of points whose sides enter the checksum in full: those with the same key as the first point of the
+/// scan's box. A point's key is its variables, read as digits in base [`Self::FACTOR`], modulo [`Self::MODULUS`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PrecisePoints {
     pub(crate) key: i128,
@@ -51,7 +53,7 @@ impl SideRule {
                 _ => bits,
             });
             Self::Reals { precise: PrecisePoints { key: PrecisePoints::key_of(&first) }, tabulated }
-        } else if scan.dialect.has_general_rewrites() {
+        } else if Choices::of_scan(scan).lowers_fractions {
             Self::Fractions
         } else {
             Self::Digests
@@ -63,7 +65,7 @@ impl SideRule {
         matches!(self, Self::Reals { .. })
     }
 
-    /// Returns whether the checksum takes the integer values of `function`.
+    /// Returns whether the checksum absorbs the integer results of `function`.
     #[must_use]
     pub fn takes_values_of(self, function: Function) -> bool {
         function.is_evidence()
@@ -76,7 +78,7 @@ impl SideRule {
     }
 }
 
-/// The library has no evidence, so its functions need no bits.
+/// Returns 0 for a function of the library, since none of those is evidence.
 fn function_bit(function: Function) -> u128 {
     let mut built_in = Function::ALL.iter().take_while(|known| !matches!(known, Function::Library(_)));
     built_in.position(|known| *known == function).map_or(0, |place| 1 << place)
@@ -94,7 +96,7 @@ impl PrecisePoints {
     }
 }
 
-/// Returns the two values of a fraction that is no integer.
+/// Returns the two values that the checksum absorbs for a fraction, which must not be an integer.
 pub(crate) fn fraction_words(fraction: &Rational) -> [Integer; 2] {
     let denominator = fraction.denom();
     let (floor, above): (Integer, Integer) = fraction.numer().div_rem_floor_ref(denominator).into();

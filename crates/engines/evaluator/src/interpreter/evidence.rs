@@ -40,18 +40,15 @@
 //! From version 7 on, the checksum of a point is 0 if the argument of the scan's [gate](expression::Gate) is an integer
 //! below 2^64 that is not prime. From version 9 on, a [`SideRule`](crate::routine::SideRule) replaces most of those digests.
 
-mod history;
-
 use job::expressions::Checksum;
 use rug::{Integer, Rational, integer::Order};
 use wire::digest::{Digest, Domain, Hasher};
 
-pub(crate) use self::history::{MixedEvidence, range_checksum};
 use arithmetic::residues::Modulus;
 
 use crate::{
     budget::work::{EvalStop, bits, linear_units},
-    checksum::FoldedChecksum,
+    checksum::{FoldedChecksum, history::MixedEvidence},
     choices::{ChecksumKind, Choices},
     number_theory::prime::Primality,
     reals::enclosed::PRECISION_BITS_FIRST,

@@ -18,7 +18,6 @@ use super::{
 };
 use crate::{
     ball::Ball,
-    interpreter::evidence::MixedEvidence,
     routine::{ChecksumKind, PointRun, PointTotals},
     sieve::with_newer_instructions,
 };
@@ -216,7 +215,7 @@ impl<'a> PointBlock<'a, '_> {
         Ok(added)
     }
 
-    /// Adds `count` lanes for points within `offsets`, whose last variable is already written. Runs the block once it is full.
+    /// Adds `count` lanes, which already hold the last variable of points within `offsets`. Runs the block if it is full.
     #[inline]
     fn occupy(&mut self, placed: PlacedRun<'a>, count: usize, offsets: Range<u32>) -> Result<(), Cancelled> {
         let PlacedRun { run, first_point, is_sieved } = placed;
@@ -277,10 +276,6 @@ impl<'a> PointBlock<'a, '_> {
         memory.select_first(code.rejected, 0, lanes);
         for (_, covered) in &code.covered {
             memory.select_first(*covered, 0, lanes);
-        }
-        if code.checksum_kind == ChecksumKind::Mixed {
-            self.runner.mixed.clear();
-            self.runner.mixed.resize(lanes, None);
         }
         self.runner.ranks.begin_block();
         self.load_inputs();
@@ -438,16 +433,12 @@ impl<'a> PointBlock<'a, '_> {
     }
 
     fn add_checksums(&mut self) {
-        let mut sum = self.result.totals.checksum;
-        match self.code.checksum_kind {
-            ChecksumKind::Folded => sum += self.sum(self.code.checksum, self.code.settled),
-            ChecksumKind::Mixed => {
-                self.runner.memory.for_each_lane(self.code.settled, None, self.lanes, |lane| {
-                    sum = sum.wrapping_add(self.runner.mixed[lane].map_or(0, MixedEvidence::term));
-                });
-            }
-        }
-        self.result.totals.checksum = sum;
+        let settled = self.code.settled;
+        let sum = match self.code.checksum_kind {
+            ChecksumKind::Folded => self.sum(self.code.checksum, settled),
+            ChecksumKind::Mixed => self.runner.mixed.take_sum(self.runner.memory, settled, self.lanes),
+        };
+        self.result.totals.checksum = self.result.totals.checksum.wrapping_add(sum);
     }
 
     fn add_coverage(&mut self) {

@@ -173,7 +173,7 @@ pub(super) enum LaneCall {
     Scalar(ScalarStep),
     Sieved(SievedStep),
     Ball(BallStep),
-    /// Absorbs two limbs into the checksum of the kind `Mixed`.
+    /// See [`history`](super::history).
     Mix([Column; 2]),
     Loop(LaneLoop),
 }
@@ -263,7 +263,7 @@ pub(super) struct BlockCode {
     pub(super) variables: Vec<Vec<Column>>,
     /// The two limbs of each input.
     pub(super) inputs: Vec<Vec<Column>>,
-    /// The state of the checksum of the kind `Folded`.
+    /// The state of each point's checksum.
     pub(super) checksum: Column,
     /// The lanes at which a numeric body is evaluated, or a boolean body is true.
     pub(super) accepted: Mask,

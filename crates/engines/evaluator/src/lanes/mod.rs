@@ -16,6 +16,7 @@ mod code;
 mod compile;
 mod contenders;
 mod divisor;
+mod history;
 mod instruction_set;
 mod kernels;
 mod lists;
@@ -38,12 +39,12 @@ pub use self::{
     instruction_set::InstructionSet,
 };
 use arithmetic::control::{Cancelled, Control};
-use expression::{Goal, Scan};
+use expression::Goal;
 
 use crate::{
     cache::ScanCache,
     interpreter::tables::ScanTables,
-    routine::{PointRun, Routine},
+    routine::{PointRun, Routine, RoutineSource},
 };
 
 /// A routine that is prepared for the CPU. Threads share it.
@@ -84,9 +85,9 @@ impl LaneCode {
     }
 
     /// Adapts the code to the scan whose points it will run.
-    pub(crate) fn for_scan(self, scan: &Scan) -> Self {
+    pub(crate) fn for_source(self, RoutineSource { scan, rules, .. }: RoutineSource<'_>) -> Self {
         let row = scan.box_sides.last().filter(|_| scan.box_sides.len() == scan.header.variables.len());
-        Self { row: row.cloned(), has_far_ranks: scan.dialect.has_general_rewrites(), ..self }
+        Self { row: row.cloned(), has_far_ranks: rules.choices.continues_ranks, ..self }
     }
 
     pub(crate) fn goal(&self) -> Goal {

@@ -11,15 +11,15 @@ use arithmetic::control::{Cancelled, Control};
 
 use super::{
     code::{Column, GROUP_LANES, LaneCall, LaneFrame, LaneLoop, Mask, MaskTest, ScalarOperation},
+    history::MixedStates,
     instruction_set::InstructionSet,
     kernels::StepCursor,
     memory::LaneMemory,
     ranks::BlockRanks,
-    scalar::{PackedLanes, ScalarLanes, two_limbs},
+    scalar::{PackedLanes, ScalarLanes},
     sieving::BlockSieves,
     tables::HeldPages,
 };
-use crate::interpreter::evidence::MixedEvidence;
 
 /// A loop looks for a cancellation after this many turns.
 const REPEATS_MAX: u32 = 256;
@@ -30,8 +30,7 @@ pub(super) struct FrameRunner<'a> {
     pub(super) memory: LaneMemory<'a>,
     pub(super) instructions: InstructionSet,
     pub(super) control: &'a Control,
-    /// The checksum of the kind `Mixed` for each lane, once it has absorbed a value.
-    pub(super) mixed: Vec<Option<MixedEvidence>>,
+    pub(super) mixed: MixedStates,
     pub(super) sieves: BlockSieves<'a>,
     pub(super) ranks: BlockRanks<'a>,
     pages: HeldPages<'a>,
@@ -52,7 +51,7 @@ impl<'a> FrameRunner<'a> {
             memory,
             instructions,
             control,
-            mixed: Vec::new(),
+            mixed: MixedStates::default(),
             sieves,
             ranks,
             pages,
@@ -94,18 +93,10 @@ impl<'a> FrameRunner<'a> {
                     ScalarLanes { mask, ..selected }.run(&step.scalar, &mut self.packed);
                 }
                 LaneCall::Ball(step) => self.instructions.run_balls(step, selected),
-                LaneCall::Mix(limbs) => self.mix(*limbs, selected),
+                LaneCall::Mix(limbs) => self.mixed.absorb(*limbs, selected),
                 LaneCall::Loop(inner) => self.run_loop(inner, selected)?,
             }
         }
-    }
-
-    fn mix(&mut self, limbs: [Column; 2], selected: ScalarLanes<'_>) {
-        let limbs = limbs.map(|limb| self.memory.column(limb));
-        selected.for_each(|lane| match &mut self.mixed[lane] {
-            Some(state) => state.integer(two_limbs(&limbs, lane)),
-            state => *state = Some(MixedEvidence::new(two_limbs(&limbs, lane))),
-        });
     }
 
     fn run_loop(&mut self, inner: &LaneLoop, parent: ScalarLanes<'_>) -> Result<(), Cancelled> {

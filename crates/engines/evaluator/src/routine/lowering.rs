@@ -8,6 +8,7 @@
 mod coverage;
 mod fractions;
 mod gate;
+mod history;
 mod kinds;
 mod loops;
 mod number;
@@ -38,6 +39,7 @@ use super::{
 };
 use crate::{
     budget::rules::AnswerRules,
+    choices::{Choices, Costs},
     values::{
         closed::{ClosedArithmetic, ClosedValue},
         work_bounds::EnclosureCosts,
@@ -49,8 +51,6 @@ use crate::{
 const STEPS_MAX: usize = 1 << 16;
 /// Exact arithmetic uses [`crate::words`] for a step whose operands and result have at most this many bits.
 const WORD_BITS_MAX: u32 = 126;
-/// The answer versions 1 to 3, which have no loops, charge at most this many times the costs of [`crate::words`].
-const EARLIER_COST_RATIO: u64 = 64;
 /// A literal with more digits may exceed [`WIDE_BITS_MAX`].
 const LITERAL_DIGITS_MAX: usize = WIDE_BITS_MAX as usize * 3 / 10;
 
@@ -130,6 +130,7 @@ enum RoutinePart {
 
 struct Lowering<'s> {
     builder: RoutineBuilder,
+    choices: &'static Choices,
     headers: &'s [NamedHeader<'s>],
     /// Each event of a reducer, with the register that says whether it has happened.
     flags: Vec<(Coverage, Register)>,
@@ -170,6 +171,7 @@ impl<'s> Lowering<'s> {
         };
         Self {
             builder: RoutineBuilder::new(guessed_width),
+            choices: source.rules.choices,
             headers: source.headers,
             flags: Vec::new(),
             slots: source.constants.iter().map(wide).collect(),
@@ -231,7 +233,10 @@ impl<'s> Lowering<'s> {
             Some(gate) => self.behind_gate(gate, &source.scan.header, &mut point)?,
             None => point(self).map(|()| None)?,
         };
-        let cost_ratio = if source.checksum == ChecksumKind::Mixed { EARLIER_COST_RATIO } else { 1 };
+        let units = match self.choices.costs {
+            Costs::Flat => self.units,
+            Costs::BySize => history::units_by_size(self.units),
+        };
         (self.builder.registers.len() <= STEPS_MAX).then_some(())?;
         Some(Routine {
             variables: source.variables.len(),
@@ -242,7 +247,7 @@ impl<'s> Lowering<'s> {
             gate,
             yields_balls: part == RoutinePart::Whole && source.scan.seeks_real_record(),
             checksum: source.checksum,
-            loop_units_max: source.point_units.checked_sub(self.units.saturating_mul(cost_ratio))?,
+            loop_units_max: source.point_units.checked_sub(units)?,
         })
     }
 

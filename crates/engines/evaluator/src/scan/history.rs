@@ -13,9 +13,9 @@ use super::{
 };
 use crate::{
     budget::{history, rules::AnswerRules},
+    checksum::history::range_checksum,
     choices::Choices,
     comparison::ComparedEvaluator,
-    interpreter::evidence::range_checksum,
     points::point::PointSetup,
 };
 

@@ -41,7 +41,7 @@ impl RoutineTiers {
         let routines = source.routines();
         let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
         let all = || routines.iter().chain(&filters);
-        let lanes = all().map(|(_, routine)| LaneCode::new(routine).for_scan(source.scan)).collect();
+        let lanes = all().map(|(_, routine)| LaneCode::new(routine).for_source(source)).collect();
         let whole_tiers = all().filter(|(expectation, _)| *expectation == Expectation::Whole).count();
         let routines = if source.reads.is_empty() {
             routines

@@ -1,6 +1,7 @@
 //! Compiles a routine to steps on columns.
 
 mod emitter;
+mod history;
 mod limbs;
 mod mentions;
 mod operations;
@@ -375,9 +376,7 @@ impl FrameCompiler<'_> {
         let number = self.take(operand);
         let number = self.emitter.number(number);
         if self.routine.checksum == ChecksumKind::Mixed {
-            let limbs = self.emitter.limbs(&number, 2);
-            self.emitter.call(LaneCall::Mix([limbs[0].column, limbs[1].column]));
-            return;
+            return history::observe(&mut self.emitter, &number);
         }
         let folded = if number.bounds.width() == RegisterWidth::U32 {
             number.limbs[0].clone()

@@ -19,7 +19,8 @@ use crate::{
 };
 
 impl Lowering<'_> {
-    pub(super) fn has_general_rewrites(&self) -> bool {
+    /// Returns whether the routine may go beyond integers. It must be able to compute the checksum of such values.
+    fn lowers_fractions(&self) -> bool {
         self.sides != SideRule::Digests
     }
 
@@ -68,7 +69,7 @@ impl Lowering<'_> {
     pub(super) fn variable(&mut self, slot: usize) -> Option<Number> {
         let number = match self.slots.get(slot)? {
             Some(number) => number.clone(),
-            None if self.has_general_rewrites() => self.closed(self.constants.get(slot)?.clone())?,
+            None if self.lowers_fractions() => self.closed(self.constants.get(slot)?.clone())?,
             None => return None,
         };
         self.count_copy(&number);
@@ -107,7 +108,7 @@ impl Lowering<'_> {
 
     /// Returns whether a step on integers with these bounds may give a fraction or a real number.
     pub(super) fn leaves_integers(&mut self, step: &PostfixStep, operands: &[&IntegerBounds]) -> bool {
-        if !self.has_general_rewrites() {
+        if !self.lowers_fractions() {
             return false;
         }
         match (step, operands) {

@@ -57,9 +57,8 @@ impl Lowering<'_> {
 
     fn written_loop(&mut self, form: &Form) -> Option<Number> {
         let outer = self.kept.len();
-        for steps in
-            if self.has_general_rewrites() { form.invariant_terms(self.slots.len()) } else { Vec::new() }
-        {
+        let invariant = self.choices.keeps_invariant_terms.then(|| form.invariant_terms(self.slots.len()));
+        for steps in invariant.unwrap_or_default() {
             if !steps.iter().all(is_quick) && !self.kept.iter().any(|kept| std::ptr::eq(kept.steps, steps)) {
                 let is_missing = self.builder.new_register(IntegerBounds::boolean());
                 self.builder.assign(is_missing, &Bounded::constant(true))?;

@@ -123,7 +123,7 @@ impl Lowering<'_> {
         let operation = if is_product { BallOperation::Multiply } else { BallOperation::Add };
         let next = self.builder.ball(operation, &[&ball, &term.ball])?;
         if is_product && !term.is_rational {
-            // Defers a product whose ball contains 0. It could hide a huge negative exponent, which exact arithmetic refuses.
+            // Defers a ball around 0, which could hide a huge negative exponent that exact arithmetic refuses.
             self.builder.ball(BallOperation::Order, &[&next, &exact_ball(0)])?;
         }
         self.builder.assign(register, &next)?;

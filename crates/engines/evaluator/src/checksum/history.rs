@@ -7,7 +7,7 @@
 //!
 //! The range's sum adds `h * (h ^ 0xbf58476d1ce4e5b9)` (a 64 by 64 to 128-bit product) over all n, modulo
 //! 2^128. The checksum is the digest of the string `"range"` and the sum's 16 little-endian bytes, truncated
-//! to 16 bytes.
+//! to 16 bytes. A range that stands in a batch has that digest of its sum in every version.
 
 use job::expressions::Checksum;
 use wire::digest::{Domain, Hasher};
@@ -21,18 +21,7 @@ const MIX_SECOND: u64 = 0x94d0_49bb_1331_11eb;
 pub(crate) struct MixedEvidence(u64);
 
 impl MixedEvidence {
-    pub(crate) fn new(value: i128) -> Self {
-        let mut evidence = Self(0);
-        evidence.integer(value);
-        evidence
-    }
-
-    /// Absorbs an integer side.
-    pub(crate) fn integer(&mut self, value: i128) {
-        self.word(value.cast_unsigned());
-    }
-
-    pub(super) fn word(&mut self, word: u128) {
+    pub(crate) fn word(&mut self, word: u128) {
         let (low, high) = halves(word);
         self.0 = mix(self.0 ^ low ^ high.wrapping_mul(GOLDEN).rotate_left(32)).wrapping_add(GOLDEN);
     }
