@@ -56,8 +56,8 @@ pub(crate) enum BesselMethod {
 impl Methods {
     /// Versions before the eighth have no analysis of their own, and get the methods of the eighth.
     #[must_use]
-    pub const fn of(version: Version) -> Self {
-        let since_ninth = version.number() >= Version::Ninth.number();
+    pub fn of(version: Version) -> Self {
+        let since_ninth = version >= Version::Ninth;
         Self {
             theta: if since_ninth { ThetaMethod::Modular } else { ThetaMethod::Series },
             elliptic: if since_ninth { EllipticMethod::Mean } else { EllipticMethod::Carlson },
