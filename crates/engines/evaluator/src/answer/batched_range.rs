@@ -1,4 +1,4 @@
-//! Answers a range of one variable that stands in a batch. No plan puts it there, but every version answers it.
+//! Answers a `for` over one range as a single line of a batch. No plan puts one there, but its outcome is defined.
 
 use arithmetic::control::Control;
 use expression::{RangeStatement, Scan};

@@ -51,7 +51,7 @@ impl IntegerAnswers {
                 if truth.is_true {
                     Answer::True { checksum }
                 } else {
-                    Answer::False { equal_digits: truth.parts_after(), checksum }
+                    Answer::False { equal_digits: truth.equal_digits(), checksum }
                 }
             }
         })
@@ -69,7 +69,7 @@ pub struct IntegerTruth {
 impl IntegerTruth {
     /// Returns the number of digits to which the unequal sides agree: the largest k with
     /// `|a - b| * 10^k <= max(|a|, |b|)`.
-    fn parts_after(self) -> Option<u32> {
+    fn equal_digits(self) -> Option<u32> {
         let (left, right) = self.sides.filter(|(left, right)| left != right)?;
         let scale = if left == 0 || right == 0 { 1 } else { left.unsigned_abs().max(right.unsigned_abs()) };
         let times = scale / left.abs_diff(right);

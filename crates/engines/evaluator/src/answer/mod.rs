@@ -178,7 +178,7 @@ impl<'l> Line<'l> {
         answer.map(|answer| answer.with_notes(notes)).or_else(|stop| request_instead(&mut evaluator, stop))
     }
 
-    /// Requests a `for` or a `find`, or first a reducer in its leading `let`s.
+    /// Requests the scan of a `for` or a `find`. If a reducer in its leading `let`s needs a scan, requests that instead.
     fn search(self, scan: &Scan) -> Result<Answer, EvalStop> {
         let mut builder = CodeBuilder::new(self.rules.choices, &[]);
         let starts: Vec<_> =

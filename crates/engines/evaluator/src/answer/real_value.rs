@@ -1,4 +1,4 @@
-//! Encloses the value of a closed expression, for the parts of a constant that the long arithmetic lacks.
+//! Encloses the value of a closed expression, for those parts of a constant that have no method for many digits.
 
 use analysis::{Interval, IntervalSign};
 use arithmetic::control::{Cancelled, Control};
@@ -25,21 +25,21 @@ use crate::{
     },
 };
 
-/// No higher precision is aimed at.
+/// The highest precision that an enclosure aims at.
 const BITS_MAX: u32 = 1 << 20;
-/// The bits that rounding errors may take.
+/// Extra precision that absorbs rounding errors.
 const GUARD_BITS: u32 = 64;
-/// Each bit adds this to the budget of an ordinary expression.
+/// The budget is that of an ordinary expression, plus this for each bit.
 const UNITS_PER_BIT: u64 = 12_000_000;
-/// Beyond this precision, a user has been promised the value by a forecast of its work, which may be too low.
+/// Above this precision, a job was accepted on a forecast of its work, and the forecast may be too low.
 const FORECAST_BITS_MIN: u32 = 256;
-/// So the work may then be this many times the budget.
+/// Multiplies the budget above [`FORECAST_BITS_MIN`].
 const FORECAST_MARGIN: u64 = 4;
-/// Narrowing an enclosure may use one in this many parts of the remaining budget.
+/// Narrowing an enclosure may use the remaining budget divided by this.
 const NARROWING_SHARES: u64 = 2;
-/// It may also take no more than this many times the work of the first enclosure, because a hidden zero never gets its bits.
+/// Narrowing may cost at most this many times the first enclosure, because no precision is enough if the value is zero.
 const NARROWING_FACTOR_MAX: u64 = 8;
-/// So much work is always allowed for it.
+/// The limit from [`NARROWING_FACTOR_MAX`] is at least this.
 const NARROWING_UNITS_MIN: u64 = 20_000_000;
 
 /// The value of a real expression.
@@ -122,7 +122,7 @@ pub(super) fn enclose_within(
     Ok(CountedValue { value, units: work.spent() })
 }
 
-/// The significant bits that are wanted.
+/// The number of significant bits that an enclosure aims at.
 #[derive(Clone, Copy)]
 struct PrecisionAim {
     bits: u32,
@@ -171,7 +171,7 @@ impl PrecisionAim {
         }
     }
 
-    /// Makes up for the bits that have cancelled, as far as the limits allow.
+    /// Encloses `value`, and raises the precision to recover cancelled bits, as far as the limits allow.
     fn narrow_interval(self, work: &mut WorkBudget<'_>, value: &TermValue) -> Result<Interval, EvalStop> {
         let mut interval = self.first_interval(work, value)?;
         let allowance = (NARROWING_FACTOR_MAX * work.spent()).max(NARROWING_UNITS_MIN);

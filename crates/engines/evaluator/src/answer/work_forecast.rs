@@ -1,7 +1,7 @@
 //! Forecasts up to which precision [`enclose`](super::real_value::enclose) stays within its budget.
 //!
-//! The work is counted at doubling precisions for as long as that is quick. From there it is taken to grow as a power of the
-//! precision, whose exponent the last two counts give.
+//! The work is counted at doubling precisions for as long as that is quick. Beyond those, it is extrapolated as a power of
+//! the precision, with the exponent that fits the last two counts.
 
 use arithmetic::control::{Cancelled, Control};
 use expression::Expression;
@@ -32,7 +32,7 @@ pub fn is_quick(expression: &Expression, bits: u32, control: &Control) -> Result
 }
 
 /// Returns `wanted_bits` if an expression is expected to reach them, and otherwise a lower precision that it is expected to
-/// reach. `forecasts` of this kind take about a second together.
+/// reach. `forecasts` is the number of such calls that together should take about a second.
 ///
 /// # Errors
 /// If the computation is cancelled.

@@ -2,8 +2,8 @@
 //!
 //! Wide integers are combined as they come, at the flat costs of [`crate::words`]. Fractions and larger integers are
 //! combined with partial results of about their own size, which forms a balanced tree. Enclosed terms are collected
-//! apart, so the exact ones stay exact until the end. A sum adds imaginary parts apart too. A product of complex terms forms
-//! a balanced tree, because each product of rectangles overestimates.
+//! separately, so the exact ones stay exact until the end. A sum also adds imaginary parts separately. A product of complex
+//! terms forms a balanced tree, because each product of rectangles overestimates.
 
 use expression::{BinaryOperator, Function};
 
@@ -17,7 +17,7 @@ use crate::{
     words::STEP_UNITS,
 };
 
-/// The size from which the enclosed terms are fixed (see `sharing`). That is some thousands of terms.
+/// Above this size, one fixed interval replaces the enclosed terms (see `sharing`). That takes some thousands of terms.
 const ENCLOSED_BITS_MAX: u64 = 1 << 25;
 /// The height from which a partial product of complex terms is fixed.
 const FIXED_HEIGHT: u32 = 9;
@@ -61,7 +61,7 @@ impl Combination {
 #[derive(Debug)]
 pub(crate) struct Accumulator {
     combination: Combination,
-    /// A wide integer.
+    /// The combination of the latest wide integers, as long as it is wide itself.
     running: Option<StackValue>,
     /// Exact partial results. Each has at most half the size of the one before it.
     parts: Vec<StackValue>,
@@ -71,7 +71,7 @@ pub(crate) struct Accumulator {
     /// Partial products of complex terms, each with its height in the tree.
     complex: Vec<(u32, StackValue)>,
     is_fixed: bool,
-    /// Terms that are shared later may be kept alive by `enclosed`.
+    /// The size of all shared terms when the reducer began. Later ones count, since `enclosed` may keep them alive.
     shared_bits_before: u64,
 }
 

@@ -53,9 +53,9 @@ pub(crate) enum EvalOp {
     Call(Function),
     /// Replaces the terms of a dividend, which lie below the divisor, by a value with the same remainder.
     Dividend(Box<DividendCode>),
-    /// Pops the bounds that the form has. It sees so many variables.
+    /// Evaluates an integral or an infinite range, and pops its finite bounds. Holds the number of variables in scope.
     Limit(Box<Limit>, u32),
-    /// Pops so many operands, of which the first are upper parameters.
+    /// Pops `operands` values, of which the first `upper` are upper parameters.
     Hypergeometric {
         operands: usize,
         upper: usize,
@@ -65,7 +65,7 @@ pub(crate) enum EvalOp {
     /// If the invariant term with this number has a value, pushes that and jumps past the term.
     Reuse(usize, CodeAddress),
     Keep(InvariantTerm),
-    /// If the table of the read with this number has the entry, pushes that and jumps past the term.
+    /// If the table read with this number finds an entry, pushes the entry and jumps past the term.
     Recall(usize, CodeAddress),
     /// Adds the top value to the evidence, unless a loop is running.
     Side {
@@ -94,18 +94,18 @@ pub(crate) enum EvalOp {
     Jump(CodeAddress),
     /// Pops the value of a variable.
     Bind(Slot),
-    /// Ends so many bindings.
+    /// Ends this many bindings.
     Unbind(usize),
     /// Calls the user's function with this index.
     Apply(usize),
     Return,
     /// Records that the header is reached.
     BeginReducer(Reducer, Coverage),
-    /// Pops the operands from which the values of a variable follow.
+    /// Pops the bounds of a variable, or the operands of its list.
     BeginRange(RangeShape),
     /// Jumps if the innermost range is exhausted.
     NextValue(CodeAddress),
-    /// Jumps past the guard if that turns out to be undefined.
+    /// Holds the address after the guard, where evaluation continues if the guard is undefined.
     BeginGuard(CodeAddress),
     /// Pops the guard, and jumps if it is false.
     EndGuard(CodeAddress),
@@ -138,7 +138,7 @@ pub(crate) struct InvariantTerm {
     pub(super) is_boolean: bool,
 }
 
-/// Where the value of a term may come from. If both apply, the later one is asked first.
+/// Where the value of a term may come from. If a term has both sources, `EarlierTurn` is tried first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum TermSource {
     Table,
@@ -186,7 +186,7 @@ pub(crate) struct ReducerSpan {
     pub(crate) begin: CodeAddress,
     /// The address after its last operation.
     pub(crate) end: CodeAddress,
-    /// The place of its header in memory.
+    /// The memory address of its header, which identifies the reducer.
     pub(crate) header: usize,
 }
 
@@ -214,7 +214,7 @@ impl EvalCode {
                     count += u32::from(depth == 0);
                     depth += 1;
                 }
-                // Those that were counted stand in the reducer that ends here.
+                // This reducer encloses `address`, so those counted so far are not outermost.
                 EvalOp::EndReducer if depth == 0 => count = 0,
                 EvalOp::EndReducer => depth -= 1,
                 _ => {}
@@ -224,10 +224,10 @@ impl EvalCode {
     }
 }
 
-/// The place of an expression.
+/// The context in which an expression is compiled.
 #[derive(Debug, Clone, Copy)]
 struct CodeScope {
-    /// The number of variables that it sees.
+    /// The number of variables in scope.
     variables: u32,
     is_in_loop: bool,
 }
@@ -259,9 +259,9 @@ enum PendingFormula {
         operand: u32,
         is_and: bool,
     },
-    /// Both operands of an equivalence are.
+    /// Both operands of an equivalence are compiled.
     Equivalent,
-    /// Both operands of this connective are.
+    /// Both operands of this connective are compiled.
     Join {
         skip: CodeAddress,
         is_and: bool,
@@ -307,7 +307,7 @@ impl<'e> CodeBuilder<'e> {
         Self { reads, ..self }
     }
 
-    /// Compiles an expression that sees so many variables, and returns its address.
+    /// Compiles an expression with `variables` variables in scope, and returns its address.
     pub(crate) fn add(&mut self, expression: &'e Expression, variables: usize) -> CodeAddress {
         self.add_in(expression, CodeScope::outside_loops(variables))
     }
@@ -436,7 +436,7 @@ impl<'e> CodeBuilder<'e> {
         }
     }
 
-    /// Compiles the longest term at the start of `steps` that has a source, and returns its length.
+    /// Compiles the longest term at the start of `steps` that has a [`TermSource`], and returns its length.
     #[inline(never)]
     fn shared_term(&mut self, steps: &'e [PostfixStep], scope: CodeScope) -> Option<usize> {
         let first = steps.as_ptr();
@@ -478,7 +478,7 @@ impl<'e> CodeBuilder<'e> {
         first..self.invariant_terms
     }
 
-    /// The middle of a chain of comparisons is compiled twice, and then needs new numbers.
+    /// Releases the numbers of a loop. The middle of a chain of comparisons is compiled twice, and needs new ones then.
     fn end_invariant_terms(&mut self, numbers: &Range<usize>) {
         if !numbers.is_empty() {
             self.shared
@@ -690,7 +690,7 @@ impl<'e> CodeBuilder<'e> {
         carried
     }
 
-    /// Goes to `next_value` unless the point passes.
+    /// Compiles the guards and the filter, which jump to `next_value` if they reject the point.
     fn filter(&mut self, header: &'e Header, has_guards: bool, next_value: CodeAddress, scope: CodeScope) {
         if has_guards {
             self.emit(EvalOp::Guards);
@@ -707,7 +707,7 @@ impl<'e> CodeBuilder<'e> {
     }
 }
 
-/// Returns whether the bounds of `variable` surely use no slot from `first` on.
+/// Returns true only if the bounds of `variable` use no slot from `first` on.
 fn is_independent(variable: &RangeVariable, first: Slot) -> bool {
     variable.values.parts().into_iter().flat_map(Expression::steps).all(|step| match step {
         PostfixStep::Variable(slot) => *slot < first,

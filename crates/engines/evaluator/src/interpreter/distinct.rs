@@ -1,4 +1,4 @@
-//! Keeps the different terms of a `count_distinct`.
+//! Keeps the distinct terms of a `count_distinct`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::{
     words::STEP_UNITS,
 };
 
-/// The memory of an entry for words, with its share of the tree.
+/// The memory of an entry of `pages`, with its share of the tree.
 const PAGE_BITS: u64 = 384;
 /// The memory of any other entry, apart from its digits.
 const ENTRY_BITS: u64 = 1024;

@@ -40,10 +40,10 @@ use crate::{
 
 /// The memory that an evaluation holds is measured whenever values of this total size have been computed.
 const UNMEASURED_BITS_MAX: u64 = EVALUATION_HELD_BITS_MAX / 16;
-/// The cost of wording a refusal that does not end the evaluation.
+/// The cost of building a refusal that is postponed, and so does not end the evaluation.
 const POSTPONED_UNITS: u64 = 500;
 
-/// Evaluates expressions that share their variables, their budget and their evidence. A refusal ends its use.
+/// Evaluates expressions that share their variables, their budget and their evidence. It cannot be used after a refusal.
 pub(crate) struct Evaluator<'a> {
     code: &'a EvalCode,
     arithmetic: Arithmetic<'a>,
@@ -63,10 +63,10 @@ pub(crate) struct Evaluator<'a> {
     unmeasured_bits: u64,
     trusts_probable_primes: bool,
     requests: Option<Box<LineRequests<'a>>>,
-    /// The spent work at which `requests` next looks at the running reducers.
+    /// When the spent work exceeds this, `requests` checks whether to request a running reducer early.
     next_look_units: u64,
     has_only_words: bool,
-    /// The side of a comparison whose value the answer tells, 0 for the left.
+    /// The side of a comparison whose value the answer reports, 0 for the left.
     told_side: Option<usize>,
     /// Its value in the latest comparison outside all loops.
     told_value: Option<StackValue>,
@@ -77,7 +77,7 @@ pub(crate) struct Evaluator<'a> {
     last_turns: u64,
 }
 
-/// The state to which an evaluation returns if a guard is undefined. That is refused only at a point behind the guard.
+/// The state to restore if a guard is undefined. Its refusal is raised only if the ranges after the guard have a point.
 struct OpenGuard {
     /// The address after the guard.
     end: CodeAddress,
@@ -220,8 +220,8 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Keeps the refusal of a guard for the points behind it, and returns the address at which to go on. Passes on any
-    /// other stop.
+    /// Stores the refusal of a guard until the ranges after it have a point, and returns the address at which to continue.
+    /// Passes on any other stop.
     #[cold]
     fn postpone(&mut self, stop: EvalStop) -> Result<CodeAddress, EvalStop> {
         let EvalStop::Refused(refusal) = stop else { return Err(stop) };
@@ -411,7 +411,7 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Wide integers are not counted, because the text bounds how many of them are held.
+    /// Pushes a value and counts its memory. Wide integers are exempt, because the length of the text bounds their number.
     fn push(&mut self, value: StackValue) -> Result<(), EvalStop> {
         self.has_only_words &= matches!(value, StackValue::Word(_));
         if value.is_wide() {
@@ -657,7 +657,7 @@ impl<'a> Evaluator<'a> {
         });
     }
 
-    /// Returns whether the ranges behind the guard must be evaluated.
+    /// Returns whether the ranges after the guard must be evaluated.
     fn end_guard(&mut self) -> Result<bool, EvalStop> {
         self.guards.pop();
         let guard = self.pop_truth()?;

@@ -10,8 +10,8 @@
 //! `Q` if it is only a probable prime. `is_square(n)` has the side n, followed by `T` or `F`, and
 //! `is_power(n, k)` the sides n and k, followed likewise. An equivalence has the sides of both its operands.
 //!
-//! Nothing inside a *loop* is a side. A loop is a reducer or an iteration, with its bounds or its start. At the end of a
-//! loop that stands in no other, the number of its turns is a side, and then its value. The value of `exists` or `all`
+//! Nothing inside a *loop* is a side. A loop is a reducer or an iteration, with its bounds or its start. At the end of an
+//! outermost loop, the number of its turns is a side, and then its value. The value of `exists` or `all`
 //! is one byte: `T`, `F`, or `Q` if it is unsettled.
 //!
 //! A side is encoded as follows:
@@ -31,20 +31,19 @@
 //! The checksum of one expression is the digest of its encoded sides in `Domain::Values`, truncated to 16
 //! bytes.
 //!
-//! A point of a scan has a [`FoldedChecksum`], or in the versions 1 to 3 a [`MixedEvidence`]. Both absorb words of 128
-//! bits:
+//! A point of a scan has a [`FoldedChecksum`], which absorbs words of 128 bits:
 //! - For a variable and for an exact integer, the word is the value modulo 2^128 in two's complement.
-//! - For any other side, it is the first 16 bytes, little-endian, of the digest of the encoded side.
+//! - For any other side, the scan's [`SideRule`](crate::checksum::SideRule) usually gives the words. Otherwise the word
+//!   is the first 16 bytes, little-endian, of the digest of the encoded side.
 //! - For `P` and `T` it is 1, for `C` and `F` 0, and for `Q` 2.
 //!
-//! From version 7 on, the checksum of a point is 0 if the argument of the scan's [gate](expression::Gate) is an integer
-//! below 2^64 that is not prime. From version 9 on, a [`SideRule`](crate::routine::SideRule) replaces most of those digests.
+//! The checksum of a point is 0 if the argument of the scan's [gate](expression::Gate) is an integer below 2^64 that is
+//! not prime.
 
+use arithmetic::residues::Modulus;
 use job::expressions::Checksum;
 use rug::{Integer, Rational, integer::Order};
 use wire::digest::{Digest, Domain, Hasher};
-
-use arithmetic::residues::Modulus;
 
 use crate::{
     budget::work::{EvalStop, bits, linear_units},
@@ -66,7 +65,7 @@ const SIDE_DIGITS: u32 = 32;
 /// Absorbs the sides of an answer in evaluation order.
 #[derive(Debug)]
 pub(crate) enum Evidence {
-    /// For a value that is shown whole, a constant of a scan, the bounds of its variables, and a point that its gate
+    /// No checksum is kept for a numeric expression, for the constants and bounds of a scan, or for a point that the gate
     /// rejects.
     Ignored,
     Digest(Box<DigestEvidence>),

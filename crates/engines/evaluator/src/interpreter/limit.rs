@@ -1,7 +1,7 @@
 //! Turns an integral, or an infinite sum or product, into a problem for the crate `analysis`.
 //!
-//! The body is walked once, with a symbol for its variable. Whatever does not depend on that variable is computed as
-//! anywhere else. Calls, and sums and products with known bounds, are written out. The parser bounds the recursion.
+//! The body is walked once, with a symbol for its variable. Terms that do not depend on that variable are evaluated as
+//! usual. Calls, and sums and products with known bounds, are written out. The parser bounds the recursion.
 
 mod conditions;
 mod reducers;
@@ -30,13 +30,13 @@ enum Operand {
     Varying(Term),
 }
 
-/// A variable that is bound within a body, and those around it.
+/// The variables in scope, as a linked list from the innermost.
 struct Scope<'s> {
     /// The number of variables.
     count: u32,
-    /// The value of the last one, and the scope without it. `None` where the evaluator has all values.
+    /// The value of the last one, and the scope without it. `None` if all variables are bound outside the body.
     last: Option<(&'s Operand, &'s Scope<'s>)>,
-    /// The number of bodies around the binding of the last one.
+    /// The number of nested bodies around the binding of the last variable.
     level: u32,
 }
 
@@ -50,7 +50,7 @@ struct Body<'b, 'c> {
     held_bits: &'b mut u64,
 }
 
-/// Returns the value of a form that sees `count` variables, and whose bounds have these values.
+/// Evaluates `limit` between `bounds`, with `count` variables in scope.
 pub(crate) fn evaluate(
     arithmetic: &mut Arithmetic<'_>,
     variables: &Variables<'_>,
@@ -106,7 +106,10 @@ impl Body<'_, '_> {
     }
 
     /// Returns the values if all are known, and otherwise the terms.
-    fn sorted(&mut self, operands: Vec<Operand>) -> Result<Result<Vec<StackValue>, Vec<Term>>, EvalStop> {
+    fn known_or_terms(
+        &mut self,
+        operands: Vec<Operand>,
+    ) -> Result<Result<Vec<StackValue>, Vec<Term>>, EvalStop> {
         if operands.iter().any(|operand| matches!(operand, Operand::Varying(_))) {
             return operands.into_iter().map(|operand| self.term(operand)).collect::<Result<_, _>>().map(Err);
         }
@@ -148,7 +151,7 @@ impl Body<'_, '_> {
         if let (PostfixStep::Call(Function::Root), [_, Operand::Known(degree)]) = (step, &operands[..]) {
             degree.clone().into_term().exact().map(root_degree).transpose()?;
         }
-        let terms = match self.sorted(operands)? {
+        let terms = match self.known_or_terms(operands)? {
             Ok(values) => return self.known_step(step, values).map(Operand::Known),
             Err(terms) => terms,
         };
@@ -203,7 +206,7 @@ impl Body<'_, '_> {
         self.arithmetic.copy(value).map(Operand::Known)
     }
 
-    /// Evaluates the value of a variable.
+    /// Evaluates an expression whose value a variable will hold.
     fn bindable(&mut self, value: &Expression, scope: &Scope<'_>) -> Result<Operand, EvalStop> {
         Ok(match self.expression(value, scope)? {
             Operand::Known(StackValue::General(value)) => {
@@ -256,7 +259,7 @@ impl Body<'_, '_> {
             Form::Hypergeometric { upper, lower, argument } => {
                 let parts = upper.iter().chain(lower).chain([argument]);
                 let operands = parts.map(|part| self.expression(part, scope)).collect::<Result<_, _>>()?;
-                match self.sorted(operands)? {
+                match self.known_or_terms(operands)? {
                     Ok(values) => self.arithmetic.hypergeometric(upper.len(), values).map(Operand::Known),
                     Err(terms) => {
                         Ok(Operand::Varying(self.lifting.builder.hypergeometric(upper.len(), &terms)))

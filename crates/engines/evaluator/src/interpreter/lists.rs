@@ -18,12 +18,12 @@ use crate::{
     words::{self, FactorList, LISTED_VALUE_UNITS, add_multiples},
 };
 
-/// The memory of a value that is no natural number below 2^64, apart from its digits.
+/// The memory of a value that does not fit a `u64`, apart from its digits.
 const LARGE_VALUE_BITS: u64 = 1024;
-/// Few words have more divisors or digits.
+/// The initial capacity of a list. Few words have more divisors or digits.
 const TYPICAL_VALUES: usize = 32;
 
-/// Where the values of a variable come from, if they are no range.
+/// Where the values of a variable come from, if not from a range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ListKind {
     Divisors,
@@ -54,10 +54,10 @@ impl ListKind {
     }
 }
 
-/// The values that a variable has still to take.
+/// The remaining values of a variable.
 #[derive(Debug)]
 pub(crate) struct ValueList {
-    /// The leading values that fit a word, which take an eighth of the memory.
+    /// The leading values that fit a `u64`. They take an eighth of the memory of a [`StackValue`].
     small: std::vec::IntoIter<u64>,
     large: std::vec::IntoIter<StackValue>,
     held_bits: u64,
@@ -124,7 +124,7 @@ impl ListBuilder {
         }
     }
 
-    /// Charges for the values of a word, which are too few to need the charge in advance.
+    /// Charges for the divisors, factors or digits of a word. They are so few that it may charge after listing them.
     fn charge_small(&self, work: &mut WorkBudget<'_>) -> Result<(), EvalStop> {
         work.charge(LISTED_VALUE_UNITS * self.small.len() as u64)
     }
@@ -153,7 +153,7 @@ impl ListBuilder {
         let factors = prime_powers(work, NAME, n)?;
         let count =
             factors.iter().fold(1_u64, |count, (_, exponent)| count.saturating_mul(u64::from(*exponent) + 1));
-        // With d, also n / d is a divisor, so they have half of its bits on average.
+        // Divisors come in pairs d and n / d, so on average they have half the bits of n.
         let size = integer_bits(n) / 2;
         check_length(NAME, n, count, LARGE_VALUE_BITS + size)?;
         work.charge(count * (100 + product_units(size) + u64::from(count.ilog2()) * linear_units(size)))?;

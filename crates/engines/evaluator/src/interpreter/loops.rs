@@ -24,7 +24,7 @@ use crate::{
     words::{STEP_UNITS, TURN_UNITS},
 };
 
-/// A reducer that cannot finish within the budget runs for so much work, to learn the cost of its turns.
+/// A reducer that cannot finish within the budget still runs for this much work, to measure the cost of its turns.
 const SAMPLE_UNITS: u64 = 5_000_000;
 
 #[derive(Debug, Clone)]
@@ -73,7 +73,7 @@ struct OpenRange {
     guard: Result<Truth, Box<Refusal>>,
 }
 
-/// How far a reducer has come. Its ranges count as long as they are at its current point.
+/// The progress of a reducer. `points` is an estimate that takes the length of each range at the current point.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ReducerProgress {
     pub(crate) points: u64,
@@ -196,7 +196,7 @@ impl OpenLoops {
         Ok(true)
     }
 
-    /// Keeps the guard after the innermost variable for the points within.
+    /// Stores the result of the guard after the innermost variable, for the points of the ranges after it.
     pub(super) fn set_guard(&mut self, guard: Result<Truth, Box<Refusal>>) -> Result<(), EvalStop> {
         self.ranges.last_mut().ok_or_else(malformed)?.guard = guard;
         Ok(())
@@ -246,8 +246,8 @@ impl OpenLoops {
         Ok(!filter.is_false())
     }
 
-    /// Pops the body from one of the stacks. Returns whether that decides the reducer. Adds the memory that a set of
-    /// terms gains to `grown_bits`.
+    /// Pops the body from one of the stacks. Returns whether that decides the reducer. Adds the memory that a
+    /// `count_distinct` gains to `grown_bits`.
     #[inline]
     pub(crate) fn accumulate(
         &mut self,
@@ -419,7 +419,7 @@ fn increment_large(variable: &mut StackValue) {
     }
 }
 
-/// Returns the number of values of a range, or `u64::MAX` if it has more. Refuses a bound that is no integer.
+/// Returns the number of values of a range, or `u64::MAX` if it has more. Refuses a bound that is not an integer.
 pub(super) fn count_values(
     first: &StackValue,
     end: &StackValue,

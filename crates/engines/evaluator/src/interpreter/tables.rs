@@ -2,7 +2,7 @@
 //!
 //! An entry has the value, the turns and the coverage of its term. So a point has the same result and the same checksum
 //! whether it reads the entry or evaluates the term, as a card does. Where a table has no entry, the term is evaluated as
-//! it is written. Which entries a table has follows from the statement and the point alone.
+//! it is written. Only the statement and the point determine which entries a table has.
 
 use std::{fmt::Debug, ops::Range, sync::Arc};
 
@@ -15,24 +15,25 @@ use crate::values::fixed::FixedValue;
 /// The [`EntryPart::Coverage`] where a table has no entry.
 pub const NO_ENTRY: i64 = -1;
 
+/// The part of a table entry that a routine reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum EntryPart {
-    /// The events of the scan that its term records, or [`NO_ENTRY`].
+    /// The coverage events that the entry's term records for the scan, or [`NO_ENTRY`].
     Coverage,
     Turns,
-    /// Its value. Defers unless there is one, and it is an integer.
+    /// The value. The point is deferred unless the value is an integer.
     Integer,
-    /// These defer unless its value is exact.
+    /// For this part and the next, the point is deferred unless the value is exact.
     Numerator,
     Denominator,
-    /// Its value as a ball. Defers a longer exact value, and with `is_rational` one that is not exact.
+    /// The value as a ball. The point is deferred if the value is exact but too long, or inexact despite `is_rational`.
     Ball {
         exact_bits_max: u32,
         is_rational: bool,
     },
 }
 
-/// A range that begins far out has at most this scale, until it has passed as many values.
+/// Caps the scale of a range that begins at a large value, until the scan has advanced by more than this.
 const FIRST_SCALE_MAX: u64 = 1 << 22;
 
 /// Computes the pages of one table, or finds them in the worker's memo.
@@ -43,7 +44,7 @@ pub(crate) trait TableSource: Debug + Send + Sync {
     fn page(&self, key: &[i128], index: u64, scale: u64) -> Result<Arc<Page>, Cancelled>;
 }
 
-/// The tables of a task, and what else its scans have in common.
+/// The tables of a task, and the facts about its statement that reading them needs.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TaskTables<'s> {
     pub(crate) sources: Vec<Arc<dyn TableSource + 's>>,
@@ -51,7 +52,7 @@ pub(crate) struct TaskTables<'s> {
     pub(crate) positions: u64,
     /// The [`magnitude`] of its first point.
     pub(crate) start: u64,
-    /// The kind of table whose terms the scan has.
+    /// If the scan computes the terms of a table, the kind of that table.
     pub(crate) own: Option<TableKind>,
     /// Whether that table needs the turns of each term.
     pub(crate) needs_turns: bool,
@@ -96,7 +97,7 @@ pub(crate) enum PageValues {
     General(Changes<Option<FixedValue>>),
 }
 
-/// The values at consecutive indices, each with the index from which on it holds.
+/// Run-length encoded values at consecutive indices. Each run has its first index and its value.
 #[derive(Debug)]
 pub(crate) struct Changes<T>(pub(crate) Vec<(u64, T)>);
 
@@ -109,7 +110,7 @@ impl<T: Clone + PartialEq> Changes<T> {
         Self(vec![(0, value)])
     }
 
-    /// Returns whether the value is a change.
+    /// Appends the value at `index`, and returns whether it begins a new run.
     pub(crate) fn push(&mut self, index: u64, value: &T) -> bool {
         let is_change = self.0.last().is_none_or(|(_, last)| last != value);
         if is_change {
@@ -134,7 +135,7 @@ impl<T: Clone + PartialEq> Changes<T> {
         }
     }
 
-    /// Returns those of `indices` that no change separates from `index`.
+    /// Returns the run that contains `index`, cut to `indices`.
     fn around(&self, index: u64, indices: &Range<u64>) -> Range<u64> {
         let next = self.count_to(index);
         self.0[next - 1].0.max(indices.start)
@@ -203,7 +204,7 @@ impl Page {
         usize::try_from(index - self.indices.start).unwrap_or(usize::MAX)
     }
 
-    /// Returns a part of all entries, if the page has it as a list of words.
+    /// Returns `part` of every entry, if the page stores it as a list of words.
     pub(crate) fn words(&self, part: EntryPart) -> Option<&[i64]> {
         match (part, &self.values, &self.turns) {
             (EntryPart::Integer, PageValues::Words(words), _)
@@ -249,7 +250,7 @@ impl<'s> ScanTables<'s> {
         Self { reads, bindings, task }
     }
 
-    /// Returns a measure of how many points share the prefixes that `point` reads. It grows with its magnitude.
+    /// Estimates how many points share the prefixes that `point` reads. The estimate grows with the magnitude of `point`.
     pub(crate) fn scale(&self, point: impl IntoIterator<Item = i128>) -> u64 {
         let magnitude = magnitude(point);
         let passed = magnitude.saturating_sub(self.task.start);
@@ -295,13 +296,13 @@ impl<'s> ScanTables<'s> {
     }
 }
 
-/// Returns the largest absolute value of a point's variables, or `u64::MAX` if that is less.
+/// Returns the largest absolute value of a point's variables, saturated at `u64::MAX`.
 pub(crate) fn magnitude(point: impl IntoIterator<Item = i128>) -> u64 {
     let largest = point.into_iter().map(i128::unsigned_abs).max().unwrap_or(0);
     u64::try_from(largest).unwrap_or(u64::MAX)
 }
 
-/// Returns `None` if the scan records an event that the table does not.
+/// Pairs the coverage events of a table with those of the scan. Returns `None` if the table lacks one of them.
 fn common_events(scan: &Scan, read: &TableRead<'_>) -> Option<Vec<(Coverage, Coverage)>> {
     let headers = scan.headers();
     let copied_headers = read.table.terms.headers();

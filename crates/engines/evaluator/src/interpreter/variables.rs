@@ -12,7 +12,7 @@ use crate::{
 
 #[derive(Debug)]
 pub(crate) struct Variables<'s> {
-    /// The constants of a scan. They show through the first slots while those are not bound.
+    /// The constants of a scan. They are the values of the first slots, unless a binding hides them.
     constants: &'s [StackValue],
     slots: Vec<Option<StackValue>>,
     hidden: Vec<HiddenValue>,
@@ -58,7 +58,7 @@ impl<'s> Variables<'s> {
         self.hidden.push(HiddenValue { index, value: self.slots[index].replace(value) });
     }
 
-    /// Gives `slot` a value that hides nothing, and that no binding ends.
+    /// Gives `slot` a value without a binding, so [`Self::unbind`] does not remove it.
     pub(crate) fn set(&mut self, slot: Slot, value: StackValue) {
         let index = slot.0 as usize;
         if index >= self.slots.len() {
@@ -77,7 +77,7 @@ impl<'s> Variables<'s> {
         self.stops.iter().find(|(other, _)| *other == slot).map_or_else(malformed, |(_, stop)| stop.clone())
     }
 
-    /// Returns the first `count` slots as they were when there were so many `bindings`.
+    /// Returns the first `count` slots as they were when only the first `bindings` bindings existed.
     pub(crate) fn values_at(&self, bindings: usize, count: usize) -> Vec<Option<&StackValue>> {
         let mut values: Vec<_> = (0..).map(Slot).take(count).map(|slot| self.get(slot)).collect();
         for hidden in self.hidden.iter().skip(bindings).rev().filter(|hidden| hidden.index < count) {

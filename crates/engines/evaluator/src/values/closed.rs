@@ -1,4 +1,4 @@
-//! Computes the terms that depend on no point for a routine, and measures what exact arithmetic charges for them.
+//! Evaluates the *closed* terms of a routine, which depend on no point, and measures their counted work.
 
 use arithmetic::control::Control;
 use expression::PostfixStep;
@@ -17,11 +17,11 @@ use crate::{
     reals::enclosed::{EnclosureResult, PRECISION_BITS_FIRST},
 };
 
-/// A value of exact arithmetic that is the same at all points.
+/// The value of a closed term, as the interpreter computes it.
 #[derive(Debug, Clone)]
 pub(crate) struct ClosedValue(pub(crate) StackValue);
 
-/// Its methods also return the work of a point. They return `None` for a refusal, and once their common budget is spent.
+/// Each method returns a result and the work that it costs a point, or `None` if it is refused. They share one budget.
 #[derive(Debug)]
 pub(crate) struct ClosedArithmetic {
     rules: AnswerRules,
@@ -52,7 +52,7 @@ impl ClosedArithmetic {
         let control = Control::default();
         let mut arithmetic = Arithmetic::new(self.rules, WorkBudget::new(self.remaining_units, &control));
         let result = compute(&mut arithmetic);
-        // A value that remembers its enclosure would seem to cost nothing from then on.
+        // A value must not cache further enclosures, or later measurements would miss their cost.
         arithmetic.sharing.freeze();
         self.remaining_units = arithmetic.work.remaining();
         let is_narrow =
@@ -60,7 +60,7 @@ impl ClosedArithmetic {
         Some((result.filter(|_| is_narrow)?, arithmetic.work.spent()))
     }
 
-    /// Applies a step that is no variable and no form.
+    /// Applies a step other than a variable or a form.
     pub(crate) fn apply(
         &mut self,
         step: &PostfixStep,

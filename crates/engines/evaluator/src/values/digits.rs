@@ -21,7 +21,7 @@ use crate::{
 
 /// Stands before a number that is rounded, and whose digits may therefore not be the value's own.
 const ROUNDED: &str = "≈";
-/// A shared value counts as a boundary only if it matches it in so many further digits.
+/// A shared value counts as lying on a boundary only if this many further digits match the boundary.
 const BOUNDARY_DIGITS: u32 = 10;
 
 /// The leading digits of a value.
@@ -172,7 +172,7 @@ pub(crate) fn value_text(
         return Ok(ValueText { text, is_exact: true, few_digits: None });
     }
     let count = rules.digits().clamp(1, VALUE_DIGITS_MAX);
-    // A rough enclosure would not give the digits.
+    // Start at the full precision for integrals and series, because a lower one would not give the digits.
     if value.has_limit() {
         enclose_value(work, value, limits.limit_bits())?;
     }
@@ -211,7 +211,7 @@ pub(crate) fn value_text(
 
 /// Formats the digits that a wide enclosure proves, up to `count`.
 fn wide_text(interval: &Interval, count: u32, choices: &Choices) -> Result<ValueText, EvalStop> {
-    /// A round number is shown in their place if it has more digits than this beyond them.
+    /// Truncated digits are preferred to a rounded number unless they are shorter by more than this.
     const LOST_DIGITS_MAX: usize = 1;
     let rounded = |end: &Float, shown: u32| end.to_sign_string_exp(10, Some(shown as usize));
     let digits_at = |shown: u32| match leading_of(interval, shown, true)? {
@@ -245,7 +245,7 @@ fn boundary_text(boundary: &Decimal, choices: &Choices) -> String {
     }
 }
 
-/// Returns whether more work would add nothing that the answer shows. Zero must then be proven to `count` places.
+/// Returns whether more work would leave the printed value as it is. A zero must be proven to `count` places.
 fn is_settled(
     work: &mut WorkBudget<'_>,
     value: &TermValue,

@@ -226,7 +226,7 @@ pub(crate) fn positive<'a>(name: &str, argument: &'a Rational) -> Result<&'a Int
     integer(name, argument)
 }
 
-/// Returns a base of digits or of powers.
+/// Returns the argument if it is an integer of at least 2, as a base must be.
 pub(crate) fn at_least_two<'a>(name: &str, argument: &'a Rational) -> Result<&'a Integer, EvalStop> {
     if *argument < 2 {
         return Err(undefined(Words::NeedsBase.of([name.into(), shown(argument)])));
@@ -358,7 +358,7 @@ fn bitwise(
 }
 
 fn digit_sum(work: &mut WorkBudget<'_>, n: &Integer) -> Result<u64, EvalStop> {
-    // The conversion to decimal divides and conquers, as a gcd does.
+    // The conversion to decimal is a divide-and-conquer algorithm, like a gcd.
     work.charge(integer_bits(n) + gcd_units(integer_bits(n)) / 2)?;
     Ok(n.to_string().bytes().filter(u8::is_ascii_digit).map(|digit| u64::from(digit - b'0')).sum())
 }

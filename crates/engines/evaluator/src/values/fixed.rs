@@ -1,7 +1,7 @@
 //! Defines the values that outlive the evaluation of one point: terms, running sums, and the variables of a `with`.
 //!
-//! Such a value is exact, or an enclosure that no longer narrows. It passes through a [`ScanValue`] unchanged, so a scan
-//! goes on in the same way from a checkpoint, a block or a task.
+//! Such a value is exact, or an enclosure that no longer narrows. Encoding it as a [`ScanValue`] loses nothing, so a scan
+//! gets the same results when it resumes from a checkpoint, a block or a task.
 
 use std::borrow::Cow;
 
@@ -20,7 +20,7 @@ use crate::{
     reals::enclosed::{EnclosedStep, EnclosedTerm, PRECISION_BITS_FIRST},
 };
 
-/// A value with a larger exponent is never written out.
+/// A value with a larger binary exponent stays an enclosure, because its exact form would be too long.
 const EXACT_EXPONENT_MAX: u32 = 1 << 20;
 /// The checksum of a term has this many bits after the point.
 const CHECKSUM_FRACTION_BITS: u32 = 32;
@@ -33,7 +33,7 @@ pub(crate) enum FixedValue {
     Between(Ends),
 }
 
-/// The numbers from `low * 2^exponent` to `high * 2^exponent`. `low` is less than `high`.
+/// The interval from `low * 2^exponent` to `high * 2^exponent`. `low` is less than `high`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Ends {
     low: Integer,
@@ -50,7 +50,7 @@ pub(crate) fn from_bytes(value: &SignedBytes) -> Integer {
     if value.is_negative { -magnitude } else { magnitude }
 }
 
-/// Returns the numbers from `low / denominator` to `high / denominator`.
+/// Returns the interval from `low / denominator` to `high / denominator`.
 pub(crate) fn fraction_between(low: &Integer, high: &Integer, denominator: &Integer) -> ScanValue {
     let width = Integer::from(high - low);
     ScanValue { low: to_bytes(low), width: to_bytes(&width), denominator: to_bytes(denominator), exponent: 0 }
@@ -63,7 +63,7 @@ impl From<Rational> for FixedValue {
 }
 
 impl FixedValue {
-    /// Encloses a value that is not exact with 28 digits more than are compared.
+    /// Keeps an exact value, and encloses any other with 28 digits more than are compared.
     pub(crate) fn of(arithmetic: &mut Arithmetic<'_>, value: StackValue) -> Result<Self, EvalStop> {
         match value {
             StackValue::Word(word) => Ok(Self::Word(word)),
@@ -102,7 +102,7 @@ impl FixedValue {
         }
     }
 
-    /// `value` is well formed. A fraction that is not exact is rounded outwards to `precision_bits`.
+    /// `value` must be well formed. An interval of fractions is rounded outwards to `precision_bits`.
     pub(crate) fn decoded(value: &ScanValue, precision_bits: u32) -> Self {
         let low = from_bytes(&value.low);
         let high = from_bytes(&value.width) + &low;
@@ -172,12 +172,12 @@ impl FixedValue {
         }
     }
 
-    /// Returns an enclosure of the value, unless so many bits hold it exactly.
+    /// Returns an enclosure of the value, or the exact value if `precision_bits` hold it.
     pub(crate) fn rounded(&self, precision_bits: u32) -> Self {
         Self::of_interval(&self.interval(precision_bits))
     }
 
-    /// Returns a wider enclosure, which holds every other that is computed for the same value at about this precision.
+    /// Widens an enclosure, so that it contains any other enclosure of the same value at about this precision.
     pub(crate) fn widened(self) -> Self {
         const MARGIN_BITS: u32 = 4;
         let Self::Between(Ends { low, high, exponent }) = self else { return self };
@@ -215,7 +215,7 @@ impl FixedValue {
         }
     }
 
-    /// Returns about the size of its allocations.
+    /// Estimates the size of its allocations.
     pub(crate) fn owned_bytes(&self) -> usize {
         const OVERHEAD_BYTES: u64 = 64;
         if self.word().is_some() {
@@ -225,7 +225,7 @@ impl FixedValue {
         }
     }
 
-    /// Returns about the size of its encoding.
+    /// Estimates the size of its encoding.
     pub(crate) fn bits(&self) -> u64 {
         match self {
             Self::Word(_) => i128::BITS.into(),
@@ -261,7 +261,7 @@ impl FixedValue {
         };
     }
 
-    /// Like [`Self::add`]. Returns false, and stays as it is, if the product is too large or too small to enclose.
+    /// Multiplies like [`Self::add`]. Returns false, and changes nothing, if the product overflows or underflows.
     pub(crate) fn multiply(&mut self, other: &Self, precision_bits: u32) -> bool {
         if let (Some(left), Some(right)) = (self.exact(), other.exact()) {
             *self = Rational::from(&*left * &*right).into();
@@ -271,7 +271,7 @@ impl FixedValue {
         product.map(|product| *self = Self::of_interval(&product)).is_ok()
     }
 
-    /// Becomes the greater of both values, or else the smaller one.
+    /// Replaces the value by the maximum of it and `other` if `wants_greater`, and otherwise by their minimum.
     pub(crate) fn choose(&mut self, other: Self, wants_greater: bool, precision_bits: u32) {
         let is_less = if let (Some(own), Some(other)) = (self.word(), other.word()) {
             own < other
@@ -292,7 +292,7 @@ impl FixedValue {
         }
     }
 
-    /// Returns the floor of its lower end and the ceiling of its upper end, each times `scale`.
+    /// Multiplies both ends by `scale`, and rounds them outwards to integers.
     pub(crate) fn scaled(&self, scale: &Integer) -> (Integer, Integer) {
         match self {
             Self::Word(word) => (Integer::from(scale * word), Integer::from(scale * word)),

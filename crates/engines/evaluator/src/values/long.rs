@@ -1,4 +1,4 @@
-//! Multiplies and divides a long integer by a word. That takes one pass over it, as most steps of a recurrence do.
+//! Multiplies and divides a long integer by a word, in linear time. Most steps of a recurrence are of this kind.
 
 use expression::BinaryOperator;
 use rug::{
@@ -13,10 +13,10 @@ use crate::{
     words::WIDE_STEP_UNITS,
 };
 
-/// A division takes as long as this many passes, and a product as one.
+/// A division costs this many times as much as a product.
 const DIVISION_PASSES: u64 = 4;
 
-/// Returns `None` where the general rules must take over.
+/// Returns `None` for other operators and operands, and if `/` leaves a remainder.
 pub(crate) fn binary(
     work: &mut WorkBudget<'_>,
     operator: BinaryOperator,

@@ -6,7 +6,7 @@ use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
     exact_function, history,
-    relation::{Relation, evident_order, exact_parts_after, relate, sharpen, try_separate},
+    relation::{Relation, evident_order, exact_equal_digits, relate, sharpen, try_separate},
     term::Arithmetic,
     truth::Truth,
     value::{StackValue, TermValue, word_bits},
@@ -65,11 +65,11 @@ pub(crate) fn compare(
                 let refusal = || unsettled(Words::SidesOverlap, arithmetic.limits.last_bits);
                 return closeness.wide_uncertainty(digits).map(Truth::Unknown).ok_or_else(refusal);
             };
-            // It is not known after how many digits the sides part.
+            // The order is proven, but the number of equal digits is not.
             return Ok((operator.accepts(ordering) != is_negated).into());
         }
         Relation::Blurred(closeness, _)
-            if arithmetic.work.shortfalls.has_run_out && !closeness.is_telling(digits) =>
+            if arithmetic.work.shortfalls.has_run_out && !closeness.shows_closeness(digits) =>
         {
             return Err(arithmetic.work.deny(0));
         }
@@ -79,22 +79,22 @@ pub(crate) fn compare(
         }
     };
     let is_accepted = operator.accepts(ordering);
-    let parts_after = match (relation, left, right) {
+    let equal_digits = match (relation, left, right) {
         _ if !counts_digits || (is_accepted && !is_negated) => None,
         _ if has_zero && ordering.is_ne() => Some(0),
-        (Relation::Apart { parts_after, .. }, ..) => Some(parts_after),
+        (Relation::Apart { equal_digits, .. }, ..) => Some(equal_digits),
         (_, TermValue::Exact(left), TermValue::Exact(right)) if ordering.is_ne() => {
-            Some(exact_parts_after(&mut arithmetic.work, left, right)?)
+            Some(exact_equal_digits(&mut arithmetic.work, left, right)?)
         }
         _ if is_complex && ordering.is_ne() => {
             match try_separate(&mut arithmetic.work, left, right, arithmetic.limits.last_bits)? {
-                Relation::Apart { parts_after, .. } => Some(parts_after),
+                Relation::Apart { equal_digits, .. } => Some(equal_digits),
                 _ => None,
             }
         }
         _ => None,
     };
-    Ok(if is_accepted == is_negated { Truth::False(parts_after) } else { Truth::True })
+    Ok(if is_accepted == is_negated { Truth::False(equal_digits) } else { Truth::True })
 }
 
 fn relation(

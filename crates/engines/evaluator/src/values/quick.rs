@@ -1,5 +1,5 @@
-//! Evaluates short terms on fractions of two words, without allocating. It serves the bounds of short rows, and the
-//! terms of long sums. Wherever it gives a value, exact arithmetic gives the same, well within the budget of a point.
+//! Evaluates short terms on fractions of two words, without allocating. Scans use it for the bounds of short rows and for
+//! the terms of long sums. If it gives a value, the interpreter gives the same one, well within the budget of a point.
 
 use expression::{BinaryOperator, Expression, Function, PostfixStep};
 
@@ -31,7 +31,7 @@ enum QuickStep {
 pub(crate) struct QuickTerm(Vec<QuickStep>);
 
 impl QuickTerm {
-    /// Returns `None` if the term is long, or has a form or a value that is no fraction of words.
+    /// Returns `None` if the term is long, or has a form, a costly call, or a constant that is not a word.
     pub(crate) fn new(term: &Expression, constants: &[StackValue]) -> Option<Self> {
         let constant = |value| Some(QuickStep::Constant(WordFraction::whole(value)));
         let mut steps = Vec::new();
@@ -55,7 +55,7 @@ impl QuickTerm {
         (term.is_value() && steps.len() <= STEPS_MAX).then_some(Self(steps))
     }
 
-    /// Returns `None` where exact arithmetic must take over.
+    /// Returns `None` if the interpreter must evaluate the term.
     #[inline]
     pub(crate) fn value(&self, point: &[i128]) -> Option<WordFraction> {
         let operand = |step: &QuickStep| match step {
@@ -90,7 +90,7 @@ fn is_cheap(function: Function) -> bool {
     words::call_units(function, CALL_BITS_MAX) <= CALL_UNITS_MAX
 }
 
-/// The size of the arguments of a call.
+/// The maximum size of an argument of a call.
 const CALL_BITS_MAX: u32 = 40;
 
 /// Applies `function` to the last of `values`.

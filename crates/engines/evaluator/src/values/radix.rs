@@ -1,5 +1,5 @@
-//! Finds the digits of an integer in any base. It divides by the squares of a power of the base, down to pieces that fit
-//! a word.
+//! Finds the digits of an integer in any base. It splits the integer by repeated squares of a power of the base, until
+//! the pieces fit a word.
 
 use rug::{Complete, Integer};
 
@@ -19,7 +19,7 @@ pub(crate) fn for_each_digit(
     base: &Integer,
     visit: &mut dyn FnMut(StackValue),
 ) -> Result<(), EvalStop> {
-    // The conversion divides and conquers, as a gcd does.
+    // The conversion is a divide-and-conquer algorithm that costs about as much as a gcd.
     work.charge(200 + 5 * digits_max(n, base) + gcd_units(integer_bits(n)))?;
     let word_base = base.to_u64();
     let piece_digits = word_base.map_or(1, |base| u64::MAX.ilog(base));
@@ -52,7 +52,7 @@ pub(crate) fn for_each_word_digit(mut n: u64, base: u64, digits_min: u32, visit:
 }
 
 /// Visits the pieces of `n`, which is below the square of the last divisor. Each divisor is the square of the one before
-/// it. `is_leading` says that no digit comes before.
+/// it. `is_leading` says that `n` holds the most significant digits.
 fn split(n: Integer, divisors: &[Integer], is_leading: bool, visit: &mut dyn FnMut(Integer, bool)) {
     let Some((divisor, smaller)) = divisors.split_last() else { return visit(n, is_leading) };
     if is_leading && n < *divisor {

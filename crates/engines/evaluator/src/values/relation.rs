@@ -9,8 +9,8 @@
 //! gives the digits that are proven. If no digit is proven, or neither side can be told from zero, it gives a power of
 //! ten that bounds both sides.
 //!
-//! If one side is exactly zero, k is here the floor of `-log10(|a - b|)`. These are no significant digits, so
-//! `predicate` gives a bound in their place.
+//! If one side is exactly zero, this module takes the floor of `-log10(|a - b|)` for k. Those are not significant digits,
+//! so `predicate` reports a bound instead.
 //!
 //! Complex sides are only compared for equality. They are measured by their absolute values and that of their
 //! difference. Their order is that of any part in which they differ.
@@ -33,7 +33,7 @@ use crate::{
 /// The precision of the logarithm that counts digits. A ratio within 2^-180 of a power of ten is treated as
 /// that power.
 const COUNT_BITS: u32 = 192;
-/// Ordering two values that agree may use one in this many parts of the remaining work budget.
+/// Ordering two values that agree may use the remaining budget divided by this.
 const SEPARATION_SHARES: u64 = 4;
 /// Covers the allocations for two enclosures.
 pub(crate) const ENCLOSURES_UNITS: u64 = 400;
@@ -44,8 +44,8 @@ pub(crate) enum Relation {
     /// Both values are exact.
     Exact(Ordering),
     /// At least one value is enclosed. The values are proven to have this ordering and to differ after
-    /// `parts_after` digits.
-    Apart { ordering: Ordering, parts_after: u32 },
+    /// `equal_digits` digits.
+    Apart { ordering: Ordering, equal_digits: u32 },
     /// The values agree to the requested digits. [`try_separate`] may still be able to order them.
     Agree,
     /// Cancellation has left too few digits. Holds the reason for a refusal. [`sharpen`] may still find them.
@@ -83,13 +83,13 @@ impl Closeness {
     }
 
     /// Returns whether the values share a significant digit, or may both be zero and are within `10^-digits`.
-    pub(super) fn is_telling(self, digits: u32) -> bool {
+    pub(super) fn shows_closeness(self, digits: u32) -> bool {
         self.is_within(digits) && (self.may_be_zero || self.proven_digits() > 0)
     }
 
     /// Returns the relation if the order is proven.
     pub(super) fn apart(self) -> Option<Relation> {
-        self.ordering.map(|ordering| Relation::Apart { ordering, parts_after: self.proven_digits() })
+        self.ordering.map(|ordering| Relation::Apart { ordering, equal_digits: self.proven_digits() })
     }
 
     /// Returns what can be said of values whose order is open, or `None` if they are not even known to be close.
@@ -104,7 +104,7 @@ impl Closeness {
         }
     }
 
-    /// Like [`Self::uncertainty`], for wide values, of which fewer digits must do.
+    /// Like [`Self::uncertainty`], for wide enclosures, which may prove fewer digits than were requested.
     pub(super) fn wide_uncertainty(self, digits: u32) -> Option<Uncertainty> {
         match self.proven_digits() {
             0 => (self.may_be_zero && self.size_exponent < 0).then(|| self.uncertainty(digits))?,
@@ -117,7 +117,7 @@ impl Closeness {
         u32::try_from(self.significant.fewest).unwrap_or(u32::MAX)
     }
 
-    /// Returns whether a higher precision is not worth its work. Only an equation is content without an order.
+    /// Returns whether no higher precision is needed. Only an equation may stop without a proven order.
     fn suffices(self, digits: u32, is_equation: bool) -> bool {
         if self.ordering.is_some() {
             return self.significant.fewest == self.significant.most;
@@ -174,7 +174,7 @@ pub(super) fn relate(
             && (fewest == most || (is_last && most == fewest + 1 && distance.may_be_boundary(work)))
         {
             return Ok(match u32::try_from(most) {
-                Ok(parts_after) if parts_after < digits => Relation::Apart { ordering, parts_after },
+                Ok(equal_digits) if equal_digits < digits => Relation::Apart { ordering, equal_digits },
                 _ => Relation::Agree,
             });
         }
@@ -234,11 +234,11 @@ pub(super) fn try_separate(
             work.charge(2 * elementary_units(u64::from(COUNT_BITS)))?;
             let AgreeingDigits { fewest, most } = distance.agreement();
             // If two adjacent counts remain possible, the ratio lies on the boundary between them.
-            let parts_after = u32::try_from(most.min(fewest.saturating_add(1))).unwrap_or(u32::MAX);
+            let equal_digits = u32::try_from(most.min(fewest.saturating_add(1))).unwrap_or(u32::MAX);
             relation = if fewest != most && !distance.may_be_boundary(work) {
                 Relation::Blurred(Closeness::of(&sides), Words::SidesAlike)
             } else {
-                Relation::Apart { ordering, parts_after }
+                Relation::Apart { ordering, equal_digits }
             };
             if fewest == most {
                 break;
@@ -249,7 +249,7 @@ pub(super) fn try_separate(
     Ok(relation)
 }
 
-/// Goes on beyond the precision `reached_bits`, at which two values were blurred, with a share of the budget.
+/// Spends a share of the budget on precisions above `reached_bits`, at which two values were blurred.
 pub(crate) fn sharpen(
     work: &mut WorkBudget<'_>,
     sides: [&TermValue; 2],
@@ -258,7 +258,7 @@ pub(crate) fn sharpen(
     digits: u32,
     is_equation: bool,
 ) -> Result<Closeness, EvalStop> {
-    // The equations of a loop must not use up, share by share, the budget that its other turns need.
+    // In a loop each equation takes a share. Stop at half the budget, so that later turns have enough.
     if is_equation && work.spent() > work.remaining() {
         return Ok(closeness);
     }
@@ -272,7 +272,7 @@ pub(crate) fn sharpen(
             };
             work.charge(4 * elementary_units(u64::from(COUNT_BITS)))?;
             let earlier = std::mem::replace(&mut closeness, Closeness::of(&sides));
-            // The first step may be too short to change anything.
+            // The first precision may be too close to `reached_bits` to change anything.
             if closeness != earlier || bits < 2 * reached_bits {
                 continue;
             }
@@ -344,7 +344,7 @@ impl Distance {
         Self { ordering, difference: difference.modulus(), scale }
     }
 
-    /// Returns whether the difference is known so well that no mere chance puts a power of ten within the ratio.
+    /// Returns whether the enclosure of the difference is so narrow that a power of ten within the ratio is no accident.
     fn may_be_boundary(&self, work: &WorkBudget<'_>) -> bool {
         const KNOWN_BITS_MIN: u32 = 32;
         let Interval { low, high } = &self.difference;
@@ -401,7 +401,7 @@ fn digits_of(mut ratio: Float, round: Round) -> i64 {
 }
 
 /// Returns the number of digits to which two unequal exact numbers agree.
-pub(super) fn exact_parts_after(
+pub(super) fn exact_equal_digits(
     work: &mut WorkBudget<'_>,
     left: &Rational,
     right: &Rational,

@@ -1,4 +1,4 @@
-//! Evaluates the dividend of a `%` that reaches into powers, `fib` and `!`.
+//! Evaluates the dividend of a `%` that contains powers, `fib` or `!`, which may be too large to compute in full.
 //!
 //! The terms of the dividend and the divisor are evaluated first. If all are integers, no exponent or argument is negative,
 //! and the dividend would be large, it is computed modulo the divisor (`congruent`). Otherwise it is computed in full. In
@@ -21,21 +21,21 @@ use crate::{
 
 /// A dividend of up to this many bits takes only steps on words.
 const WORD_DIVIDEND_BITS_MAX: u64 = 126;
-/// A dividend of words takes the general way if it holds more operands at once.
+/// The stack size of [`DividendCode::of_words`]. A dividend that needs more is left to [`DividendCode::evaluate`].
 const WORD_OPERANDS_MAX: usize = 8;
 /// An exponent that is itself a power of more bits than this is reduced by the totient of a modulus below 2^64.
 const WORD_TOWER_BITS_MIN: u64 = 1 << 12;
 /// The same for a larger modulus, which may be hard to factor.
 const TOWER_BITS_MIN: u64 = 1 << 22;
 
-/// The steps that make a dividend of its terms.
+/// The steps that compute a dividend from its terms.
 #[derive(Debug)]
 pub(crate) struct DividendCode {
     steps: Vec<DividendStep>,
     terms: usize,
 }
 
-/// Like [`DividendPart`]. Each step takes the next terms.
+/// Like [`DividendPart`]. The steps consume the terms in order.
 #[derive(Debug, Clone, Copy)]
 enum DividendStep {
     Term,
@@ -53,13 +53,13 @@ enum LoadedStep {
     Negate,
     Binary(BinaryOperator),
     Power(StackValue),
-    /// The exponent is a tower of at least two integers from 2 on, which is too large to compute.
+    /// The exponent is a tower of two or more integers of at least 2, and is too large to compute.
     Tower(Vec<Integer>),
     Call(Function, StackValue),
 }
 
 impl DividendCode {
-    /// Also returns the terms, whose values [`Self::evaluate`] takes.
+    /// Compiles `dividend`. Also returns its terms, whose values [`Self::evaluate`] takes.
     pub(crate) fn new(dividend: &Expression) -> (Self, Vec<&[PostfixStep]>) {
         let mut terms = Vec::new();
         let mut steps = Vec::new();
@@ -166,7 +166,7 @@ fn integer_size(value: &StackValue) -> Option<u64> {
     }
 }
 
-/// Returns an exact integer that is not negative, or `u64::MAX` if it is larger.
+/// Returns the value, saturated at `u64::MAX`, if it is an exact integer that is not negative.
 fn saturated_natural(value: &StackValue) -> Option<u64> {
     match value {
         StackValue::Word(word) => (*word >= 0).then(|| u64::try_from(*word).unwrap_or(u64::MAX)),
@@ -281,7 +281,7 @@ fn modulo(
     stack.pop().ok_or_else(malformed)
 }
 
-/// The limit on nesting bounds the depth of the stack.
+/// Pushes `value` and checks the memory. That is cheap, because the limit on nesting bounds the depth of the stack.
 fn push(stack: &mut Vec<StackValue>, value: StackValue) -> Result<(), EvalStop> {
     let is_wide = value.is_wide();
     stack.push(value);

@@ -1,6 +1,6 @@
 //! Applies operators and functions to values, which yields either an exact number or code that encloses it.
 //!
-//! Integers are first given to [`words`] and to `wide`, which have flat costs. Other exact operands give an exact
+//! Small integers take the shortcuts of [`words`] and `wide`, at flat costs. Other exact operands give an exact
 //! result if it is found to be rational. Otherwise the operation is appended to the code of its operands instead of
 //! executed. `floor`, `ceil`, `round`, `//` and `%` of an enclosed value are resolved immediately, by narrowing its
 //! enclosure until only one integer is possible.

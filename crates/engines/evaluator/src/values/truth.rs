@@ -62,7 +62,7 @@ impl Truth {
         }
     }
 
-    /// Returns a condition of the form `name`, or refuses it if it is unknown.
+    /// Returns the truth as a `bool`, or refuses if it is unknown. `name` is the form that has this condition.
     #[inline]
     pub(crate) fn settled(self, name: &str) -> Result<bool, EvalStop> {
         match self {
@@ -73,8 +73,8 @@ impl Truth {
     }
 }
 
-/// Returns the refusal of a `first` whose condition is unknown where its first variable has `value`. No later point can
-/// settle the answer.
+/// Returns the refusal of a `first` whose condition is unknown at a point. `value` is the first variable there. No later
+/// point can settle the answer.
 #[cold]
 pub(crate) fn unsettled_first(value: Message, uncertainty: Uncertainty) -> EvalStop {
     let is_probable = uncertainty == Uncertainty::ProbablePrime;
@@ -82,7 +82,7 @@ pub(crate) fn unsettled_first(value: Message, uncertainty: Uncertainty) -> EvalS
     refuse(RefusalKind::Undefined, words.of([value]))
 }
 
-/// Returns the refusal for a condition of the form `name` that is not settled.
+/// Returns the refusal for an unknown condition. `name` is the form that has this condition.
 #[cold]
 pub(crate) fn unsettled_refusal(name: &str, uncertainty: Uncertainty) -> EvalStop {
     let words = match uncertainty {

@@ -15,7 +15,7 @@ use crate::{
 pub(crate) enum TermValue {
     Exact(Rational),
     Enclosed(EnclosedTerm),
-    /// Its form makes a value complex, even if its imaginary part is zero.
+    /// The expression decides whether a value is complex. Its imaginary part may be zero.
     Complex(Box<ComplexValue>),
 }
 
@@ -122,7 +122,7 @@ pub(crate) enum StackValue {
 }
 
 impl StackValue {
-    /// Returns whether the value is exact, and no integer.
+    /// Returns whether the value is exact, real and not an integer.
     pub(crate) fn is_fraction(&self) -> bool {
         matches!(self, Self::General(TermValue::Exact(value)) if !value.is_integer())
     }

@@ -1,4 +1,4 @@
-//! Computes operators on wide integers, where [`WIDE_STEP_UNITS`](crate::words::WIDE_STEP_UNITS) covers the cost.
+//! Computes with *wide* integers, which have at most [`WIDE_BITS_MAX`] bits. Each operation has the same flat cost.
 //!
 //! Each function returns `None` unless its operands are wide integers and its result is an integer of at most twice
 //! that size. The general rules then apply.

@@ -1,5 +1,5 @@
-//! Bounds what exact arithmetic charges for fractions and for enclosed values, from the sizes of their operands. A routine
-//! settles a point only if these bounds keep its budget.
+//! Bounds the work that the interpreter charges for operations on fractions and enclosed values, from the sizes of their
+//! operands. A routine settles a point only if these bounds fit the point's budget.
 
 use expression::{BinaryOperator, Function};
 use rug::Integer;
@@ -17,7 +17,7 @@ use crate::{
     words::WIDE_STEP_UNITS,
 };
 
-/// An exact value has a numerator of at most so many bits, and a denominator of at most 2 to this power.
+/// Bounds an exact value: its numerator has at most `numerator` bits, and its denominator is at most `2^denominator`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ExactSize {
     pub(crate) numerator: u64,
@@ -64,7 +64,7 @@ impl ExactSize {
         Self { numerator, denominator: self.denominator + other.denominator }
     }
 
-    /// Bounds any operator but `^` and `%`.
+    /// Bounds the work of any operator but `^` and `%`.
     pub(crate) fn operator_units(self, operator: BinaryOperator, other: Self) -> u64 {
         let both = self.bits() + other.bits();
         let units = match operator {
@@ -78,7 +78,7 @@ impl ExactSize {
         units.max(WIDE_STEP_UNITS)
     }
 
-    /// Bounds `%`, which subtracts a multiple of the divisor.
+    /// Bounds the work of `%`, which subtracts a multiple of the divisor.
     pub(crate) fn remainder_units(self, divisor: Self) -> u64 {
         let quotient = Self::of_integer(self.numerator + divisor.denominator + 1);
         let multiple = divisor.combined(BinaryOperator::Multiply, quotient);
@@ -87,34 +87,35 @@ impl ExactSize {
             + self.operator_units(BinaryOperator::Subtract, multiple)
     }
 
-    /// Bounds a copy, or an enclosure.
+    /// Bounds the work of copying or enclosing the value.
     pub(crate) fn copy_units(self) -> u64 {
         40 + linear_units(self.bits())
     }
 
-    /// Bounds `abs`, a rounding, or a side in the checksum.
+    /// Bounds the work of `abs`, of a rounding, or of adding the value to the checksum.
     pub(crate) fn rounding_units(self) -> u64 {
         (self.copy_units() + 2 * product_units(self.bits() + 16)).max(WIDE_STEP_UNITS)
     }
 
-    /// Bounds a comparison, `min` or `max`.
+    /// Bounds the work of a comparison, `min` or `max`.
     pub(crate) fn order_units(self, other: Self) -> u64 {
         (self.copy_units() + other.copy_units() + 2 * product_units(self.bits() + other.bits()))
             .max(WIDE_STEP_UNITS)
     }
 
-    /// Bounds a power with a result of this size.
+    /// Bounds the work of a power whose result has this size.
     pub(crate) fn power_units(self) -> u64 {
         (3 * product_units(2 * self.bits())).max(WIDE_STEP_UNITS)
     }
 
-    /// Bounds the search for an exact root or logarithm of operands of this size.
+    /// Bounds the work of searching for an exact root or logarithm of operands of this size.
     pub(crate) fn search_units(self) -> u64 {
         3 * self.copy_units() + 8 * product_units(6 * self.bits()) + gcd_units(self.bits())
     }
 
-    /// Bounds the share of a term of this size in a sum or a product of up to `total_bits`. Each partial result has at most
-    /// half the size of the one before it, and the term joins each of them once, in an operation of three times its share.
+    /// Bounds the work that one term of this size adds to a sum or a product of up to `total_bits`. The partial results
+    /// at least halve in size from one to the next. The term takes part in one operation at each of these sizes, and that
+    /// operation is at most three times as large as the partial result that holds the term.
     pub(crate) fn accumulation_units(self, total_bits: u64) -> u64 {
         let of_level = |bits: u64| 4 * product_units(bits) + 2 * gcd_units(bits / 2);
         let levels =
@@ -137,7 +138,7 @@ impl EnclosureCosts {
     }
 
     fn at_each(self, units: impl Fn(u32) -> u64) -> u64 {
-        /// Covers moving the step through 128 levels of nesting, and its share in measuring the memory.
+        /// Covers copying the step at each of 128 levels of nesting, and its share of the memory checks.
         const STEP_UNITS: u64 = 200;
         STEP_UNITS + units(PRECISION_BITS_FIRST) + units(self.fixed_bits)
     }

@@ -17,7 +17,7 @@ use crate::{
     words::{TABLE_READ_UNITS_MAX, TURN_UNITS},
 };
 
-/// A larger value is computed again in each turn.
+/// A larger value is not kept, but computed again in each turn.
 const KEPT_BITS_MAX: u64 = 1 << 20;
 
 /// The tables that one point may read.
@@ -34,12 +34,12 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Returns the most turns of an entry that was read and is not exact.
+    /// Returns the largest number of turns among the inexact table entries that were read.
     pub(crate) fn enclosed_entry_turns(&self) -> Option<u64> {
         self.enclosed_entry_turns
     }
 
-    /// Returns the turns of the last loop that stood in no other.
+    /// Returns the turns of the latest outermost loop.
     pub(crate) fn last_turns(&self) -> u64 {
         self.last_turns
     }
@@ -78,8 +78,8 @@ impl<'a> Evaluator<'a> {
         Ok(())
     }
 
-    /// Pushes the entry for the read with this number, and returns whether the table has one. For prefixes, the reducer
-    /// has begun, and its bounds are on the stack.
+    /// Pushes the entry for the read with this number, and returns whether the table has one. For a table of prefixes,
+    /// the reducer has already begun, and its bounds are on the stack.
     #[inline(never)]
     pub(super) fn recall(&mut self, number: usize) -> Result<bool, EvalStop> {
         let Some(PointTables { tables, scale }) = self.tables else { return Ok(false) };
@@ -117,7 +117,7 @@ impl<'a> Evaluator<'a> {
         self.end_loop(EndedLoop { result, turns }).map(|()| true)
     }
 
-    /// Returns the key and the index, unless they are too large or no integers.
+    /// Returns the key and the index of the entry to read, or `None` if one is too large or not an integer.
     fn entry_of(&self, read: &TableRead<'_>) -> Option<(Vec<i128>, u64)> {
         let word = |slot: &Option<Slot>| match slot.map(|slot| self.variables.get(slot)) {
             None => Some(0),

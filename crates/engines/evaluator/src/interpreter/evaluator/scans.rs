@@ -1,5 +1,5 @@
 //! Extends the evaluator for scans: it carries values into a point, stops at a reducer that workers should share, and
-//! passes over a reducer whose scan is known.
+//! skips a reducer whose scan is known.
 
 use expression::Slot;
 use job::expressions::{Answer, Refusal, RefusalKind, SignedBytes};
@@ -19,7 +19,7 @@ use crate::{
 };
 
 impl<'a> Evaluator<'a> {
-    /// Gives the slots from `first` on these values. An evaluation that reads an `Err` ends with that stop.
+    /// Assigns `values` to the slots from `first` on. An evaluation that reads an `Err` ends with that stop.
     pub(crate) fn carry(&mut self, first: usize, values: &[Result<FixedValue, EvalStop>]) {
         for (slot, value) in (u32::try_from(first).unwrap_or(u32::MAX)..).map(Slot).zip(values) {
             match value {
@@ -38,12 +38,12 @@ impl<'a> Evaluator<'a> {
         self.has_only_words
     }
 
-    /// Lets the evaluation keep this side of its last comparison, 0 for the left.
+    /// Makes the evaluation keep this side of its last comparison, 0 for the left.
     pub(crate) fn tell_side(&mut self, side: usize) {
         self.told_side = Some(side);
     }
 
-    /// Returns that side, if it is an integer.
+    /// Returns the side that [`Self::tell_side`] chose, if it is an integer.
     pub(crate) fn told_integer(&self) -> Option<SignedBytes> {
         self.told_value.as_ref()?.integer().map(|value| to_bytes(&value))
     }
@@ -64,7 +64,7 @@ impl<'a> Evaluator<'a> {
         self.requests.as_deref()
     }
 
-    /// Returns the answer that takes the place of a refusal, if there is one. That is mostly a request.
+    /// Returns the answer that takes the place of a refusal, if there is one. It is usually a request.
     pub(crate) fn answer_instead(&mut self, refusal: &Refusal) -> Result<Option<Answer>, EvalStop> {
         let is_out_of_work = refusal.kind == RefusalKind::Work && self.arithmetic.work.denial().is_some();
         let interruption =
@@ -78,7 +78,7 @@ impl<'a> Evaluator<'a> {
         Some((self.requests.as_deref_mut()?, state))
     }
 
-    /// Is called before the reducer at `address` begins. If its scan is known, pushes its result and returns the address
+    /// Runs before the reducer at `address` begins. If its scan is known, pushes its result and returns the address
     /// after it.
     #[inline(never)]
     pub(super) fn pass_known_reducer(
@@ -92,7 +92,7 @@ impl<'a> Evaluator<'a> {
         Ok(Some(known.end))
     }
 
-    /// Is called before a reducer ends.
+    /// Runs before a reducer ends.
     #[inline(never)]
     pub(super) fn note_ending_reducer(&mut self) -> Result<(), EvalStop> {
         self.line().map_or(Ok(()), |(requests, state)| requests.end_reducer(&state))

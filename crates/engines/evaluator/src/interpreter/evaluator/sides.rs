@@ -21,7 +21,7 @@ use crate::{
 };
 
 impl Evaluator<'_> {
-    /// Makes this the evaluation of `point`.
+    /// Sets the rule by which the checksum of `point` takes its sides.
     pub(crate) fn with_sides(mut self, sides: SideRule, point: &[i128]) -> Self {
         if !matches!(self.evidence, Evidence::Ignored) {
             self.sides = sides;
@@ -51,13 +51,13 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Returns whether the checksum takes this place by the rule for real terms.
+    /// Returns whether the checksum takes the current operation by [`SideRule::Reals`].
     #[inline]
     pub(super) fn observes_reals(&self) -> bool {
         self.sides.has_reals() && self.loops.is_empty() && matches!(self.evidence, Evidence::Folded(_))
     }
 
-    /// Absorbs the top value, which `function` has given, if it is evidence.
+    /// Absorbs the top value, a result of `function`, if it is an integer and the rule takes values of that function.
     pub(super) fn absorb_call(&mut self, function: Function) {
         let value = self.values.last().filter(|_| self.sides.takes_values_of(function));
         if let Some(integer) = value.and_then(StackValue::integer) {
@@ -65,7 +65,7 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Absorbs the two top values. Returns their order if it has become evident.
+    /// Absorbs the two top values. Returns their order if their first enclosures prove it.
     #[inline(never)]
     pub(super) fn absorb_compared(&mut self) -> Result<Option<Ordering>, EvalStop> {
         let [.., left, right] = &self.values[..] else { return Err(malformed()) };
@@ -99,14 +99,14 @@ impl Evaluator<'_> {
         Ok(None)
     }
 
-    /// Absorbs a term of a real record.
+    /// Absorbs a term of a `min` or `max` that [seeks a real record](expression::Scan::seeks_real_record).
     pub(crate) fn absorb_contender(&mut self, term: &FixedValue) {
         let word = size_word(&term.interval(PRECISION_BITS_FIRST).low, &Float::new(1));
         self.evidence.word(word.cast_unsigned().into());
     }
 }
 
-/// Saves two enclosures for most comparisons of integers.
+/// Returns the size word of two small integers without enclosing them, which works for most pairs.
 fn size_word_of_words(left: &StackValue, right: &StackValue) -> Option<i64> {
     let (StackValue::Word(left), StackValue::Word(right)) = (left, right) else { return None };
     let word = Ball::of_word((*left).try_into().ok()?).size_word(Ball::of_word((*right).try_into().ok()?));

@@ -15,7 +15,7 @@ use crate::{
 const FALSE: Operand = Operand::Known(StackValue::Word(0));
 const TRUE: Operand = Operand::Known(StackValue::Word(1));
 
-/// A refusal counts only if `and` or `or` does not skip it.
+/// The result of an operand until its connective takes it. A refusal is dropped if `and` or `or` skips the operand.
 type Pending = Option<Result<Operand, EvalStop>>;
 
 impl Body<'_, '_> {
@@ -91,7 +91,7 @@ impl Body<'_, '_> {
 
     #[inline(never)]
     fn compare(&mut self, operator: Comparison, left: Operand, right: Operand) -> Result<Operand, EvalStop> {
-        match self.sorted(vec![left, right])? {
+        match self.known_or_terms(vec![left, right])? {
             Ok(values) => {
                 let sides: Vec<_> = values.into_iter().map(StackValue::into_term).collect();
                 let question = OrderQuestion { operator, is_negated: false, counts_digits: false };

@@ -34,7 +34,7 @@ impl Body<'_, '_> {
         let end = self.expression(end, scope)?;
         let end =
             self.binary(BinaryOperator::Add, end, Operand::Known(StackValue::Word(includes_end.into())))?;
-        let bounds = match self.sorted(vec![first, end])? {
+        let bounds = match self.known_or_terms(vec![first, end])? {
             Ok(bounds) => bounds,
             Err(bounds) => {
                 let index = self.lifting.builder.variable(true);

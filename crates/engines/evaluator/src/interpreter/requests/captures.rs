@@ -1,8 +1,8 @@
 //! Chooses how a request passes on the variables that its header sees.
 //!
-//! An unused variable becomes 0. A short exact value is given as it is. Any other leading `let` is left to the tasks,
-//! which then have it at any precision, unless a reducer could make that slow. What remains is given exactly or as an
-//! enclosure, if it fits an answer.
+//! An unused variable becomes 0. A short exact value is given as it is. The tasks evaluate any other leading `let`
+//! themselves, at any precision, unless a reducer could make that slow. The remaining values are given exactly or as
+//! enclosures, if they fit an answer.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ use crate::{
 };
 
 const SHORT_BITS_MAX: u64 = 512;
-/// The most bits of a leading `let` that is given although it is not short.
+/// The maximum size of a leading `let` that is given to spare the tasks a reducer.
 const GIVEN_BITS_MAX: u64 = 8 * 1024;
 
 #[derive(Clone, Copy)]
@@ -57,7 +57,7 @@ impl Captures<'_> {
     }
 
     /// Returns whether the result of a scan with `captured` holds for a reducer that sees `values`.
-    pub(super) fn cover(
+    pub(super) fn covers(
         self,
         captured: &[Option<ScanValue>],
         site: &ReducerSite<'_>,
@@ -77,7 +77,7 @@ impl Captures<'_> {
         Ok(true)
     }
 
-    /// Takes nothing of the line's budget, which may be spent.
+    /// Fixes `value` with a separate budget, because that of the line may be spent.
     fn fixed(self, value: Option<&StackValue>) -> Result<Option<FixedValue>, EvalStop> {
         let Some(value) = value else { return Ok(None) };
         let work = WorkBudget::new(self.rules.budget_units(WORK_UNITS_MAX), self.control);

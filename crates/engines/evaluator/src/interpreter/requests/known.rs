@@ -1,4 +1,4 @@
-//! Gives a known scan the meaning that its reducer has in place.
+//! Converts a known scan to the result or the refusal that its reducer would give in the interpreter.
 
 use expression::Reducer;
 use job::expressions::{BlockEnd, KnownScan, Message, Refusal, RefusalKind, Words};

@@ -4,13 +4,13 @@
 //! only if it would not fit the budget:
 //!
 //! - when the budget runs out in it, or its length alone shows that it will;
-//! - when the budget runs out after it, and it is the outermost reducer that has taken the most;
-//! - when a sample shows that clearly, for a reducer of at least 2^20 points. From version 9 of answers, 2^14 points are
-//!   enough for a `count` without `with`, since its scan neither rounds nor limits the result;
+//! - when the budget runs out after it, and it was the costliest of the outermost reducers;
+//! - when a sample clearly shows that the budget will run out, for a reducer of at least 2^20 points. For a `count`
+//!   without `with`, 2^14 points are enough, since its scan neither rounds nor limits the result;
 //! - after a short try, for a `first`, `exists` or `all` of at least 2^14 points without `with`, and for a reducer with
 //!   running sums of integers, unless its own terms may be fractions or it is a product.
 //!
-//! Of nested reducers the outermost is requested, unless it has only a few points and the work lies within them. All
+//! Of nested reducers the outermost is requested, unless it has only a few points and inner ones do the work. All
 //! of this depends on counted work alone, so every worker makes the same request.
 
 mod captures;
@@ -42,22 +42,22 @@ use crate::{
     values::value::StackValue,
 };
 
-/// A reducer of at most so many points may leave the scans to the reducers within it.
+/// If a reducer has at most this many points, the reducers within it may be requested instead.
 const FEW_POINTS_MAX: u64 = 16;
 /// The cost of a reducer is estimated from a sample only if it has at least this many points.
 const SAMPLED_POINTS_MIN: u64 = 1 << 20;
 /// The same threshold for a reducer that stops early, and for a `count`.
 const TRIED_POINTS_MIN: u64 = 1 << 14;
-/// The sample of the latter has at least so many points, since the first few may be the costliest.
+/// The sample of such a `count` has at least this many points, since the first few may be the costliest.
 const SHORT_SAMPLE_POINTS_MIN: u64 = 256;
-/// A reducer is not to blame for the end of the budget if it needs less than one in so many parts of it.
-const BLAMED_SHARES: u64 = 16;
+/// When the budget runs out, a reducer is requested only if it needs at least the budget divided by this.
+const REQUESTED_SHARES: u64 = 16;
 /// The cost of finding the known scan of a reducer.
 const KNOWN_UNITS: u64 = 10_000;
 
-/// Gives a scan its box. That takes an evaluator of its own, so the evaluator of the line cannot do it.
+/// Chooses the box of a scan. That needs a separate evaluator, so the later room `points` implements it.
 pub(crate) trait ScanPlanner {
-    /// `scan` has no sides, and belongs to `header` and `captured`.
+    /// Plans the scan of a reducer. `scan` was built from `header` and `captured`, and its box has no sides yet.
     fn reducer(
         &self,
         scan: Scan,
@@ -92,12 +92,12 @@ pub(crate) struct LineRequests<'a> {
     control: &'a Control,
     /// The reducers by the address at which they begin.
     reducers: BTreeMap<CodeAddress, PlacedReducer<'a>>,
-    /// Begins with the reducers that are running.
+    /// The running reducers, from the outermost. Entries after those are stale.
     begun: Vec<BegunReducer>,
     /// Whether each known scan has been used.
     used: Vec<bool>,
     early: Option<ScanRequest>,
-    /// The request for the outermost reducer that has ended after the most work, and that work.
+    /// The request for the costliest outermost reducer that has ended, and its work.
     costliest: Option<(ScanRequest, u64)>,
     /// The answer to a comparison of a `count` whose known scan has unsettled points.
     unsettled: Option<Answer>,
@@ -116,7 +116,7 @@ struct BegunReducer {
     spent_before: u64,
 }
 
-/// What an evaluation shows of itself.
+/// The parts of an evaluation that its requests read.
 pub(crate) struct LineState<'e> {
     pub(crate) loops: &'e OpenLoops,
     pub(crate) variables: &'e Variables<'e>,
@@ -124,9 +124,9 @@ pub(crate) struct LineState<'e> {
 }
 
 impl LineState<'_> {
-    /// Returns the work from which a reducer is to blame for the end of the budget.
-    fn blamed_units(&self) -> u64 {
-        self.work.spent().saturating_add(self.work.remaining()) / BLAMED_SHARES
+    /// Returns the least work for which a reducer is requested when the budget runs out.
+    fn requested_units_min(&self) -> u64 {
+        self.work.spent().saturating_add(self.work.remaining()) / REQUESTED_SHARES
     }
 }
 
@@ -137,7 +137,7 @@ pub(crate) enum Interruption<'r> {
     Refused(&'r Refusal),
 }
 
-/// What takes the place of a reducer whose scan is known.
+/// The result of a known scan, which replaces the evaluation of its reducer.
 pub(crate) struct KnownReducer {
     pub(crate) result: LoopResult,
     pub(crate) checksum: u64,
@@ -150,15 +150,15 @@ struct Candidate<'a> {
     site: ReducerSite<'a>,
     begun: BegunReducer,
     progress: ReducerProgress,
-    /// The work for all of it, if it goes on as it has begun.
+    /// Its total work, extrapolated from the points so far.
     estimated_units: u64,
 }
 
 impl<'a> LineRequests<'a> {
-    /// The work after which an evaluation first looks at its reducers. It looks again whenever the work has doubled.
+    /// The work after which an evaluation first considers an early request. It does so again whenever the work doubles.
     pub(super) const LOOK_UNITS: u64 = 30_000_000;
 
-    /// `code` is that of `source`.
+    /// `code` must be compiled from `source`.
     pub(crate) fn new(
         source: &'a ScanSource,
         code: &EvalCode,
@@ -214,7 +214,7 @@ impl<'a> LineRequests<'a> {
         for (known, used) in self.known.iter().zip(&mut self.used) {
             let captures = Captures { source: self.source, rules: self.rules, control: self.control };
             if is_of_site(known, &placed.site)
-                && captures.cover(&known.request.captured, &placed.site, &values)?
+                && captures.covers(&known.request.captured, &placed.site, &values)?
             {
                 *used = true;
                 if let Some(points) = known.unsettled.as_ref().filter(|_| known.end.is_none())
@@ -240,7 +240,7 @@ impl<'a> LineRequests<'a> {
             return Ok(());
         };
         let spent = state.work.spent() - begun.spent_before;
-        let least = self.costliest.as_ref().map_or(state.blamed_units(), |(_, units)| *units);
+        let least = self.costliest.as_ref().map_or(state.requested_units_min(), |(_, units)| *units);
         if spent > least
             && self.has_room()
             && state.loops.reducer_progress().iter().any(|progress| progress.turns > 1)
@@ -343,7 +343,7 @@ impl<'a> LineRequests<'a> {
             Interruption::OutOfWork => {
                 let running = match self
                     .candidate(state)
-                    .filter(|candidate| candidate.estimated_units >= state.blamed_units())
+                    .filter(|candidate| candidate.estimated_units >= state.requested_units_min())
                 {
                     Some(candidate) => {
                         self.reducer_request(state, &candidate.site, candidate.begun, &|_| true)?
@@ -357,7 +357,7 @@ impl<'a> LineRequests<'a> {
                     .filter(|_| !state.loops.cannot_finish())
                     .map(|(request, _)| request))
             }
-            // The scan of a whole or a compared `count` tells how far it is settled.
+            // If a `count` is the whole statement or a whole side, its scan can report the unsettled points.
             Interruption::Refused(refusal)
                 if is_unsettled_count(refusal) && state.loops.reducer_count() == 1 && self.has_room() =>
             {
@@ -427,7 +427,7 @@ fn is_of_site(known: &KnownScan, site: &ReducerSite<'_>) -> bool {
     known.request.header.is_some_and(|header| header as usize == site.number)
 }
 
-/// Returns whether the scan gets each value as precisely as the reducer has it in place.
+/// Returns whether the scan gets each value as precisely as the interpreter has it.
 fn keeps_precision(request: &ScanRequest) -> bool {
     request.captured.iter().flatten().all(ScanValue::is_exact)
 }

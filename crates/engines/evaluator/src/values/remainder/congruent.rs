@@ -16,10 +16,10 @@ use crate::{
     words::{self, MODULAR_STEP_UNITS, STEP_UNITS},
 };
 
-/// A long factorial checks for cancellation after so many factors.
+/// A long factorial checks for cancellation after each block of this many factors.
 const BLOCK_FACTORS: u64 = 1 << 16;
 
-/// Its methods take exact integers, and no negative exponent or argument.
+/// Arithmetic modulo one integer. Operands must be exact integers, and no exponent or argument may be negative.
 pub(super) struct Congruent<'a, 'c> {
     work: &'a mut WorkBudget<'c>,
     /// Positive.
@@ -64,7 +64,7 @@ impl<'a, 'c> Congruent<'a, 'c> {
         Some((*modulus, *value))
     }
 
-    /// The result is a natural number below a modulus that is a word.
+    /// Reduces `value`. If the modulus is a word, the result lies in `0..modulus`.
     pub(super) fn reduced(&mut self, value: StackValue) -> Result<StackValue, EvalStop> {
         match (&self.modulus, &value) {
             (StackValue::Word(modulus), StackValue::Word(word)) if !(0..*modulus).contains(word) => {
@@ -115,8 +115,8 @@ impl<'a, 'c> Congruent<'a, 'c> {
         })
     }
 
-    /// Returns `argument`, and charges `products` times a product of the result's size, if the result fits the limit and
-    /// that costs less than `modular_units`. The result has at most `bits_each` bits for each unit of the argument.
+    /// Decides whether to compute a result of at most `argument * bits_each` bits in full, at the cost of `products`
+    /// products of that size. If it fits the size limit and costs at most `modular_units`, charges and returns `argument`.
     fn take_in_full(
         &mut self,
         argument: &Integer,
@@ -143,7 +143,7 @@ impl<'a, 'c> Congruent<'a, 'c> {
         let base = &*integer(base)?;
         let exponent = &*integer(exponent)?;
         let modular_units = modular_power_units(integer_bits(exponent), self.modulus_bits);
-        // The powers of 2 have one bit for each unit of the exponent.
+        // This is log2 of the base, rounded up, so that a power of 2 is not overestimated.
         let bits_each = integer_bits(&(base.abs_ref().complete() - 1_u32));
         match self.take_in_full(exponent, bits_each, 3, modular_units)? {
             Some(exponent) => self.reduced_integer(base.pow(exponent).complete()),
@@ -151,7 +151,7 @@ impl<'a, 'c> Congruent<'a, 'c> {
         }
     }
 
-    /// Raises `base` to a tower of `levels` that exceeds the bits of the modulus.
+    /// Raises `base` to the tower of `levels`, whose value must exceed the bit length of the modulus.
     pub(super) fn tower(&mut self, base: &StackValue, levels: &[Integer]) -> Result<StackValue, EvalStop> {
         let exponent = tower_exponent(self.work, levels, &*integer(&self.modulus)?)?;
         self.power(base, &exponent.into())
@@ -185,7 +185,7 @@ impl<'a, 'c> Congruent<'a, 'c> {
         if *n >= *integer(&self.modulus)? {
             return Ok(StackValue::Word(0));
         }
-        // No budget covers more factors.
+        // Saturating is safe, because no budget covers 2^64 factors.
         let last = n.to_u64().unwrap_or(u64::MAX);
         let factors_units = |count: u64| match self.modulus {
             StackValue::Word(modulus) => words::factorial_modulo_units(count, word_bits(modulus)),
@@ -199,7 +199,7 @@ impl<'a, 'c> Congruent<'a, 'c> {
         {
             return self.reduced_integer(Integer::factorial(n).complete());
         }
-        // A modulus with only small prime factors divides the first block, however many follow.
+        // The first block is charged separately: if the modulus divides its product, the others need no work.
         self.work.charge(head_units)?;
         let mut product = self.times_factors(StackValue::Word(1), 1, head)?;
         if matches!(product, StackValue::Word(0)) {
@@ -238,8 +238,8 @@ impl<'a, 'c> Congruent<'a, 'c> {
 
 /// Returns an exponent that gives the same powers modulo `modulus` as the tower of `levels`.
 ///
-/// Two exponents do so if they are congruent modulo the totient, and no prime divides the modulus more often than either.
-/// That holds for the totient itself, and for a tower of several levels, which is huge.
+/// Two exponents do so if they are congruent modulo the totient, and neither is less than the multiplicity of any prime in
+/// the modulus. The totient is large enough for that, and so is a tower of several levels.
 fn tower_exponent(
     work: &mut WorkBudget<'_>,
     levels: &[Integer],

@@ -1,6 +1,6 @@
 //! Applies operators and functions to complex values, and the special functions of the crate `analysis` to any values.
 //!
-//! Arithmetic works on the two parts, so it is exact where they are.
+//! Arithmetic works on the real and imaginary parts, so a result is exact if the parts of its operands are.
 
 use expression::{
     BinaryOperator::{self, Add, Divide, Multiply, Power, Subtract},
@@ -45,7 +45,7 @@ fn number(value: impl Into<Rational>) -> TermValue {
     TermValue::Exact(value.into())
 }
 
-/// Returns the value if it is exact and has no imaginary part, whatever its form.
+/// Returns the value if it is exact and real, or complex with an exact real part and the imaginary part 0.
 pub(super) fn exact_real(value: &TermValue) -> Option<&Rational> {
     match value {
         TermValue::Complex(parts) => parts.re.exact().filter(|_| parts.im.is_zero()),
@@ -74,7 +74,7 @@ impl Arithmetic<'_> {
         value.map_enclosed(&mut |term| self.sharing.bind(&mut self.work, term))
     }
 
-    /// At least one operand is complex.
+    /// Applies `operator` to operands of which at least one is complex.
     pub(super) fn complex_binary(
         &mut self,
         operator: BinaryOperator,

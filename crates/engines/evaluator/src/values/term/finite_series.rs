@@ -1,4 +1,4 @@
-//! Computes hypergeometric series that end, and binomials of fractions, exactly. Both are enclosed where that is too costly.
+//! Computes terminating hypergeometric series and binomials of fractions exactly, unless that is too costly.
 
 use std::ops::Range;
 
@@ -12,17 +12,18 @@ use crate::{
     values::value::{StackValue, TermValue},
 };
 
-/// An exact value may use one in this many parts of the remaining work budget.
+/// An exact value may use the remaining budget divided by this.
 const SHARES: u64 = 4;
 const FACTOR_UNITS: u64 = 150;
 
+/// A hypergeometric series, by its upper and lower parameters and its argument.
 struct Series<'s> {
     above: &'s [&'s Rational],
     below: &'s [&'s Rational],
     z: &'s Rational,
 }
 
-/// Some steps from one term to the next. Their last term and the sum of their terms are fractions of the term before them.
+/// A run of terms in binary splitting. `last` and `sum`, over `denominator`, are relative to the term before the run.
 struct Steps {
     last: Integer,
     sum: Integer,
@@ -80,7 +81,7 @@ impl Series<'_> {
 }
 
 impl Arithmetic<'_> {
-    /// Returns the sum of a hypergeometric series of fractions that ends.
+    /// Returns the sum of a hypergeometric series, if it terminates and all its operands are exact.
     pub(super) fn finite_series(
         &mut self,
         upper: usize,

@@ -13,7 +13,7 @@ use crate::{
     values::value::{ComplexValue, StackValue, TermValue},
 };
 
-/// A value of `beta` with more factors is enclosed.
+/// `beta` is computed exactly only if that takes at most this many factors.
 const BETA_FACTORS_MAX: u32 = 2_000;
 
 impl Arithmetic<'_> {
@@ -54,7 +54,7 @@ impl Arithmetic<'_> {
         })
     }
 
-    /// Makes a real value exact if its first enclosure is a single number.
+    /// Makes a real value exact if its first enclosure is a single point.
     fn exact_if_single(&mut self, value: TermValue) -> Result<TermValue, EvalStop> {
         if let TermValue::Enclosed(term) = &value
             && let EnclosureResult::Within(interval) = enclose(&mut self.work, term, PRECISION_BITS_FIRST)?

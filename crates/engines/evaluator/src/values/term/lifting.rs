@@ -21,7 +21,7 @@ use crate::{
 };
 
 const SHORT_STEPS_MAX: usize = 64;
-/// Code with a longer number is not short.
+/// Code that holds more bits does not count as short.
 const SHORT_BITS_MAX: u64 = 1 << 17;
 /// The memory of a node, apart from the digits of its number.
 const NODE_BITS: u64 = 1024;
@@ -66,7 +66,7 @@ impl Lifting {
         Ok(term)
     }
 
-    /// Charges for the building so far, and refuses a formula that is too large.
+    /// Charges for the nodes built since the last call, and refuses a formula that is too large.
     pub(crate) fn account(&mut self, arithmetic: &mut Arithmetic<'_>) -> Result<(), EvalStop> {
         arithmetic.work.charge(self.builder.take_units())?;
         if self.builder.node_count() > FORMULA_NODES_MAX {
@@ -185,7 +185,7 @@ impl Arithmetic<'_> {
         lifting.finish(self, problem, term)
     }
 
-    /// `operands` are `upper` upper parameters, the lower parameters, and the argument.
+    /// Evaluates a hypergeometric series. `operands` are `upper` upper parameters, the lower ones, and the argument.
     pub(crate) fn hypergeometric(
         &mut self,
         upper: usize,
