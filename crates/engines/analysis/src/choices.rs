@@ -30,6 +30,8 @@ pub struct Methods {
     pub(crate) bounds_slow_tails: bool,
     /// A refusal marks a rounded place, and scales the place of a stop to the user's variable.
     pub(crate) refines_places: bool,
+    /// The refusal of a complex argument does not advise `re` or `abs` if the function has a usual complex extension.
+    pub(crate) admits_complex_extensions: bool,
 }
 
 /// The method for Jacobi's theta functions and Dedekind's eta.
@@ -71,6 +73,7 @@ impl Methods {
             resolves_periodic_terms: since_ninth,
             bounds_slow_tails: since_ninth,
             refines_places: since_ninth,
+            admits_complex_extensions: since_ninth,
         }
     }
 }

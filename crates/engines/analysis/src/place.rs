@@ -87,7 +87,11 @@ impl Places {
             Failure::Value(IntervalError::Undefined(_)) if self.is_rewritten => {
                 (words, Words::UndefinedClosedForm)
             }
-            Failure::Value(IntervalError::Undefined(reason)) => (Words::UndefinedNear, reason),
+            // Only these two reasons prove that a body has no value.
+            Failure::Value(IntervalError::Undefined(
+                reason @ (Words::DivisionByZero | Words::LowerHalfPlane),
+            )) => (Words::UndefinedNear, reason),
+            Failure::Value(IntervalError::Undefined(reason)) => (Words::NotComputedNear, reason),
             Failure::Value(IntervalError::Unclear(reason) | IntervalError::OutOfRange(reason)) => {
                 (words, reason)
             }

@@ -183,7 +183,16 @@ impl Builder {
         if terms.iter().all(|term| self.is_real(*term)) {
             return Ok(());
         }
-        Err(refused(RefusalKind::Type, Words::NeedsReal.of([name.into()])))
+        let words = match name {
+            _ if !self.methods.admits_complex_extensions => Words::NeedsReal,
+            "li" | "agm" | "elliptic_k" | "elliptic_e" | "carlson_rf" | "carlson_rd" | "carlson_rj" => {
+                Words::OnlyOfReals
+            }
+            "factorial" => Words::OnlyIntegerFactorials,
+            "fib" | "bernoulli" => Words::OnlyOfIntegers,
+            _ => Words::NeedsReal,
+        };
+        Err(refused(RefusalKind::Type, words.of([name.into()])))
     }
 
     pub(super) fn special(&mut self, special: Special, operands: &[Term]) -> Term {

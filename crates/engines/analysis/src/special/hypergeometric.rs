@@ -82,7 +82,7 @@ fn check_convergence(above: &[Complex], below: &[Complex], z: &Complex) -> Resul
     if ends || above.len() < below.len() || (above.len() == below.len() && modulus.high < 1) {
         Ok(())
     } else if above.len() > below.len() || modulus.low >= 1 {
-        Err(undefined(Words::OutsideCircle))
+        Err(undefined(Words::DivergentSeries))
     } else {
         Err(unclear(Words::NearCircle))
     }

@@ -10,7 +10,6 @@ use wire::limits::WORK_UNITS_MAX;
 use crate::{
     budget::{
         rules::AnswerRules,
-        wording::worded,
         work::{EvalStop, WorkBudget, malformed},
     },
     interpreter::{code::CodeBuilder, evaluator::Evaluator, evidence::Evidence, variables::Variables},
@@ -114,7 +113,7 @@ pub(super) fn enclose_within(
     let value = if expression.is_value() { evaluator.value(start) } else { Err(malformed()) };
     let work = evaluator.work();
     let value = value.and_then(|value| aim.real_value(work, value.into_term().into_parts()));
-    let value = match value.map_err(|stop| worded(aim.rules().choices.version, stop)) {
+    let value = match value {
         Ok(value) => value,
         Err(stop) if stop.is_refusal(RefusalKind::Work) => Err(ValueRefusal::TooMuchWork),
         Err(stop) => Err(ValueRefusal::Refused(stop.into_refusal()?)),

@@ -127,7 +127,7 @@ impl WorkSituation<'_> {
         } else if least > WORK_FACTOR_MAX {
             Words::BeyondAllWork.of([self.shown_limit(), Message::shown(WORK_FACTOR_MAX)])
         } else if is_estimated {
-            self.suggest(Words::EstimatedWork, ample)
+            self.suggest(Words::TryEstimatedWork, ample)
         } else {
             self.suggest(Words::UnknownWork, ample.max(blind))
         }

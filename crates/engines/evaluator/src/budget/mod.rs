@@ -7,5 +7,4 @@ pub(crate) mod advice;
 pub(crate) mod enclosures;
 pub(crate) mod history;
 pub(crate) mod rules;
-pub(crate) mod wording;
 pub(crate) mod work;

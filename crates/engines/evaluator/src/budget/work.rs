@@ -5,6 +5,8 @@
 //! the same message. Nothing here measures time. A unit is about a nanosecond on one core of a typical
 //! machine, but only the count matters.
 
+use std::iter::once;
+
 use analysis::{Failure, Table};
 use arithmetic::control::{Cancelled, Control};
 use job::expressions::{Message, Refusal, RefusalKind, Words};
@@ -60,6 +62,19 @@ impl From<Failure> for EvalStop {
 
 pub(crate) fn needs_real(name: &str) -> EvalStop {
     refuse(RefusalKind::Type, Words::NeedsReal.of([name.into()]))
+}
+
+/// Returns the refusal for an argument that is a `fraction`, or else is not exact. It does not advise rounding the
+/// argument of a function that has a usual extension.
+pub(crate) fn non_integer(name: &str, fraction: Option<&Rational>) -> EvalStop {
+    let words = match name {
+        "factorial" => Words::OnlyIntegerFactorials,
+        "root" => Words::OnlyIntegerDegrees,
+        "fib" | "bernoulli" => Words::OnlyOfIntegers,
+        _ if fraction.is_some() => Words::NeedsIntegers,
+        _ => Words::NeedsExactIntegers,
+    };
+    refuse(RefusalKind::Type, Message::Words(words, once(name.into()).chain(fraction.map(shown)).collect()))
 }
 
 pub(crate) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> EvalStop {

@@ -21,7 +21,7 @@ use super::{
 use crate::{
     budget::{
         advice::WorkSituation,
-        wording::worded,
+        history::translate,
         work::{EvalStop, WorkBudget, check_held, malformed, refuse},
     },
     checksum::SideRule,
@@ -706,8 +706,9 @@ impl<'a> Evaluator<'a> {
     fn word(&self, mut stop: EvalStop) -> EvalStop {
         if let EvalStop::Refused(refusal) = &mut stop {
             self.arithmetic.work.shortfalls.blame_wide_value(&mut refusal.message);
+            translate(self.arithmetic.rules.choices.wording, &mut refusal.message);
         }
-        worded(self.arithmetic.rules.choices.version, stop)
+        stop
     }
 
     /// Like [`Self::word`], and suggests a factor in a refusal for work. `address` is that of the refused operation.
@@ -718,7 +719,7 @@ impl<'a> Evaluator<'a> {
             return self.word(stop);
         };
         if !rules.choices.takes_work_factor {
-            return stop;
+            return self.word(stop);
         }
         let address = self.returns.first().copied().or(address);
         let situation = WorkSituation {

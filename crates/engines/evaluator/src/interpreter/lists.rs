@@ -7,7 +7,8 @@ use wire::limits::LIST_BITS_MAX;
 
 use crate::{
     budget::work::{
-        EvalStop, WorkBudget, integer_bits, linear_units, malformed, needs_real, product_units, refuse, shown,
+        EvalStop, WorkBudget, integer_bits, linear_units, malformed, needs_real, non_integer, product_units,
+        refuse, shown,
     },
     number_theory::prime::factor::prime_powers,
     values::{
@@ -218,7 +219,7 @@ fn exact(name: &str, value: &StackValue) -> Result<rug::Rational, EvalStop> {
     match value.clone().into_term() {
         TermValue::Exact(exact) => Ok(exact),
         TermValue::Complex(_) => Err(needs_real(name)),
-        TermValue::Enclosed(_) => Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([name.into()]))),
+        TermValue::Enclosed(_) => Err(non_integer(name, None)),
     }
 }
 

@@ -315,15 +315,27 @@ fn run_steps(
         match outcome.and_then(Interval::checked) {
             Ok(interval) => stack.push(interval),
             Err(IntervalError::Unclear(reason)) => return Ok(EnclosureResult::Unclear(reason)),
-            Err(IntervalError::Undefined(reason)) => {
-                return Err(refuse(RefusalKind::Undefined, Words::NotDefined.of([reason.into()])));
-            }
+            Err(IntervalError::Undefined(reason)) => return Err(undefined(reason)),
             Err(IntervalError::OutOfRange(reason)) => {
                 return Err(refuse(RefusalKind::Size, Words::TooLarge.of([reason.into()])));
             }
         }
     }
     Ok(stack.pop().map_or(EnclosureResult::Unclear(Words::EmptyTerm), EnclosureResult::Within))
+}
+
+/// Returns the refusal for an operation without an enclosure. It calls the value undefined only if `reason` proves that.
+fn undefined(reason: Words) -> EvalStop {
+    use Words as W;
+    let words = match reason {
+        W::LogarithmNegative | W::RootNegative | W::SineOutsideOne | W::MeanNegative | W::AboveOne => {
+            W::NotComputedAsReal
+        }
+        // A pole may belong to our formula for a function.
+        W::DivergentSeries | W::EllipticDomain | W::AtPole => W::NotComputed,
+        _ => W::NotDefined,
+    };
+    refuse(RefusalKind::Undefined, words.of([reason.into()]))
 }
 
 /// Returns the cost of evaluating a function at both ends of an interval. The factors were measured with MPFR

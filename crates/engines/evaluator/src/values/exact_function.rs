@@ -13,7 +13,7 @@ use super::{radix::for_each_digit, value::StackValue};
 use crate::{
     budget::work::{
         EvalStop, WorkBudget, bits, check_bits, gcd_units, integer_bits, linear_units, modular_power_units,
-        product_units, refuse, shown,
+        non_integer, product_units, refuse, shown,
     },
     number_theory::{
         bernoulli::bernoulli,
@@ -215,8 +215,7 @@ pub(crate) fn integer<'a>(name: &str, argument: &'a Rational) -> Result<&'a Inte
     if *argument.denom() == 1 {
         return Ok(argument.numer());
     }
-    let message = Words::NeedsIntegers.of([name.into(), shown(argument)]);
-    Err(refuse(RefusalKind::Type, message))
+    Err(non_integer(name, Some(argument)))
 }
 
 pub(crate) fn positive<'a>(name: &str, argument: &'a Rational) -> Result<&'a Integer, EvalStop> {
@@ -279,14 +278,14 @@ fn logarithm(
     base: Option<&Rational>,
 ) -> Result<Option<Rational>, EvalStop> {
     if *x <= 0 {
-        let message = Words::LogarithmOf.of([function.name().into(), shown(x)]);
-        return Err(undefined(message));
+        let words = if x.is_zero() { Words::LogarithmOf } else { Words::NoRealValue };
+        return Err(undefined(words.of([function.name().into(), shown(x)])));
     }
     if let Some(base) = base
         && (*base <= 0 || *base == 1)
     {
-        let message = Words::LogarithmTo.of([shown(base)]);
-        return Err(undefined(message));
+        let words = if *base < 0 { Words::NoRealLogarithm } else { Words::LogarithmTo };
+        return Err(undefined(words.of([shown(base)])));
     }
     if *x == 1 {
         return Ok(Some(Rational::new()));
@@ -395,7 +394,7 @@ fn factorial(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop
 fn fibonacci(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
     let name = || Words::CallOf.of(["fib".into(), shown(&n.into())]);
     if *n < 0 {
-        return Err(undefined(Words::NotDefinedOfNegative.of([name()])));
+        return Err(undefined(Words::NegativeFibonacci.of([name()])));
     }
     // log2 of the golden ratio is 0.6942…
     let size = n.to_u64().map_or(u128::from(u64::MAX), |n| u128::from(n) * 7 / 10 + 2);
@@ -470,8 +469,7 @@ fn power_modulo(
 /// for the others.
 fn special_value(function: Function, x: &Rational) -> Result<Option<Rational>, EvalStop> {
     if matches!(function, Function::Asin | Function::Acos) && x.cmp_abs(&Rational::from(1)).is_gt() {
-        let message = Words::OutsideOne.of([function.name().into(), shown(x)]);
-        return Err(undefined(message));
+        return Err(undefined(Words::NoRealValue.of([function.name().into(), shown(x)])));
     }
     let value = match function {
         Function::Exp | Function::Cos | Function::Cosh if x.is_zero() => 1,

@@ -12,7 +12,7 @@ use super::{
     value::{StackValue, TermValue, word_bits},
 };
 use crate::{
-    budget::work::{EvalStop, needs_real, refuse},
+    budget::work::{EvalStop, needs_real, non_integer, refuse},
     choices::Agreement,
     number_theory::{
         elementary,
@@ -146,9 +146,7 @@ pub(crate) fn is_square(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> 
             exact_function::is_square(&mut arithmetic.work, value)
         }
         StackValue::General(TermValue::Complex(_)) => Err(needs_real("is_square")),
-        StackValue::General(TermValue::Enclosed(_)) => {
-            Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["is_square".into()])))
-        }
+        StackValue::General(TermValue::Enclosed(_)) => Err(non_integer("is_square", None)),
     }
 }
 
@@ -166,7 +164,7 @@ pub(crate) fn is_power(
     }
     arithmetic.work.charge(words::STEP_UNITS + value.copy_units())?;
     let (TermValue::Exact(value), TermValue::Exact(degree)) = (value.into_term(), degree.into_term()) else {
-        return Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([NAME.into()])));
+        return Err(non_integer(NAME, None));
     };
     elementary::is_power(&mut arithmetic.work, &value, exact_function::positive(NAME, &degree)?)
 }

@@ -27,7 +27,7 @@ use super::{
 use crate::{
     budget::{
         rules::AnswerRules,
-        work::{BudgetGrowth, EvalStop, WorkBudget, check_bits, malformed, refuse},
+        work::{BudgetGrowth, EvalStop, WorkBudget, check_bits, malformed, non_integer, refuse},
     },
     choices::{BinomialDomain, Costs},
     number_theory::{exact, prime_count::far_call},
@@ -350,10 +350,8 @@ impl<'c> Arithmetic<'c> {
         {
             return Ok(value.into());
         }
-        let needs_integers =
-            || refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([function.name().into()]));
         if exact_function::needs_integers(function) {
-            return Err(needs_integers());
+            return Err(non_integer(function.name(), None));
         }
         if exact_function::needs_exact(function) {
             return Err(refuse(RefusalKind::Type, Words::NeedsExact.of([function.name().into()])));
@@ -362,7 +360,7 @@ impl<'c> Arithmetic<'c> {
         let Some(first) = arguments.pop() else { return self.call_enclosed(function, last) };
         let term = match function {
             Function::Root => {
-                let degree = root_degree(last.exact().ok_or_else(needs_integers)?)?;
+                let degree = root_degree(last.exact().ok_or_else(|| non_integer("root", None))?)?;
                 self.enclosed(first)?.then(EnclosedStep::Function(function, degree))
             }
             Function::LogBase => self.operate(IntervalOp::Logarithm, first, last)?,

@@ -51,13 +51,6 @@ impl Version {
         needs.iter().any(|need| *need.capability == CAPABILITY && need.version >= Self::Ninth.number())
     }
 
-    /// Versions 1 to 8 print a value that cannot be told from a round number as if these were its own digits. Their
-    /// refusals call an estimate of work enough, and call some values undefined that only Quorate cannot compute.
-    #[must_use]
-    pub fn says_only_what_is_known(self) -> bool {
-        self >= Self::Ninth
-    }
-
     /// Returns the grammar in which the texts of this version are parsed.
     #[must_use]
     pub fn dialect(self) -> Dialect {

@@ -11,7 +11,7 @@ use rug::{Integer, Rational};
 
 use super::Arithmetic;
 use crate::{
-    budget::work::{EvalStop, malformed, needs_real, refuse},
+    budget::work::{EvalStop, malformed, needs_real, non_integer, refuse},
     values::{
         exact_function::{self, root_degree},
         value::{ComplexValue, StackValue, TermValue},
@@ -210,8 +210,7 @@ impl Arithmetic<'_> {
             }
             Function::Sqrt => self.complex_power(last()?, number((1, 2))),
             Function::Root => {
-                let refusal = || refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["root".into()]));
-                let degree = root_degree(last()?.exact().ok_or_else(refusal)?)?;
+                let degree = root_degree(last()?.exact().ok_or_else(|| non_integer("root", None))?)?;
                 self.complex_power(last()?, number((1, degree)))
             }
             _ => {

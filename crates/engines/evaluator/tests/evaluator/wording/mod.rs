@@ -87,6 +87,27 @@ fn a_value_that_may_exist_is_not_called_undefined() {
     }
 }
 
+/// Some templates of today stand for several of version 8.
+#[test]
+fn released_versions_keep_the_words_of_each_refusal() {
+    for (statement, expected, released) in [
+        ("factorial(1/2)", "`factorial` only of exact integers", "needs integers, but got (1/2)"),
+        ("factorial(pi)", "`factorial` only of exact integers", "got a value that is not exact"),
+        ("factorial(i)", "`factorial` only of exact integers", "needs real numbers"),
+        ("bernoulli(pi)", "`bernoulli` only of exact integers", "got a value that is not exact"),
+        ("fib(i)", "`fib` only of exact integers", "needs real numbers"),
+        ("root(i, pi)", "must be an exact integer", "got a value that is not exact"),
+        ("ln(-1)", "is not real", "its argument must be positive"),
+        ("acos(2)", "is not real", "it takes -1 to 1"),
+        ("log(8, -2)", "needs complex numbers", "the base must be positive"),
+        ("fib(-3)", "for a negative n", "is not defined for a negative number"),
+        ("hypergeometric([1, 1], [], -1)", "a series that diverges", "circle of convergence is not defined"),
+    ] {
+        assert!(ask(statement).contains(expected), "{statement}");
+        assert!(ask_in(Version::Eighth, statement).0.contains(released), "{statement}");
+    }
+}
+
 /// Each row has a foreign name, its arguments, and its value by mpmath or by Python's `math`.
 #[test]
 fn a_hint_has_the_value_of_the_function_that_it_replaces() {
