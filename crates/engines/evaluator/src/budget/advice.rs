@@ -1,7 +1,7 @@
-//! Estimates which factor of work would have been enough for an expression that is refused for its work.
+//! Estimates the factor of work that an expression needs, after it has exhausted its budget.
 //!
 //! Workers vote on the refusal, so the estimate uses only counted work and exact arithmetic. A range is extrapolated
-//! from the values that it got through. Their cost may grow, as in a sum of sums, so the estimate assumes that each
+//! from the values that are done. Their cost may grow, as in a sum of sums, so the estimate assumes that each
 //! doubling of their number multiplies the cost as the latest doubling did.
 
 use job::expressions::{Message, Words};
@@ -14,21 +14,21 @@ use super::work::{Denial, WorkBudget};
 const MARGIN: u32 = 2;
 /// Without an estimate, the advice is this many times the present factor.
 const BLIND_FACTOR: u32 = 10;
-/// The most by which a doubling is taken to multiply the cost, as it does in four nested ranges.
+/// Doubling the values is assumed to multiply the cost by at most this, as it does in four nested ranges.
 const GROWTH_MAX: u32 = 16;
-/// The cost of fewer values says nothing about growth.
+/// Growth is estimated only after more than this many values.
 const GROWTH_VALUES_MIN: u64 = 8;
 
-/// The work that has gone into the values of a variable.
+/// The work that a running range has spent on its values.
 #[derive(Debug)]
 pub(crate) struct RangeProgress {
-    /// Saturates, at more values than any budget covers.
+    /// The length of the range. It saturates at `u64::MAX`, which no budget reaches.
     values: u64,
     begun: u64,
     /// Whether this is a range of `exists` or `all`.
     may_stop_early: bool,
     spent_before: u64,
-    /// The cost of the first 2^k values, for the largest k that is reached.
+    /// The cost of the first 2^k values, for the largest k whose values are done.
     latest_units: u64,
     /// The cost of the first half of those.
     half_units: u64,
@@ -57,7 +57,7 @@ impl RangeProgress {
         self.begun += 1;
     }
 
-    /// Estimates the work that is spent at the end of the range, from that at the end of its current value.
+    /// Estimates the total work at the end of the range. `spent` is the total at the end of its current value.
     fn extrapolate(&self, spent: Rational) -> Rational {
         let growth = if self.begun > GROWTH_VALUES_MIN {
             Rational::from((self.latest_units, self.half_units.max(1))).clamp(&2, &GROWTH_MAX)
@@ -83,9 +83,9 @@ pub(crate) struct WorkSituation<'a> {
     pub(crate) denial: &'a Denial,
     /// The factor of work that the budget includes.
     pub(crate) factor: u32,
-    /// From the outermost to the innermost.
+    /// The running ranges, from the outermost to the innermost.
     pub(crate) ranges: Vec<&'a RangeProgress>,
-    /// The work that was spent before the outermost iteration that is running.
+    /// The work that was spent when the outermost running iteration began.
     pub(crate) spent_before_iteration: Option<u64>,
     /// The number of outermost reducers that are still to come.
     pub(crate) later_reducers: u32,
@@ -112,7 +112,8 @@ impl WorkSituation<'_> {
         let mut units = Rational::from(spent) + self.denial.units;
         let mut is_estimated = has_large_charge;
         let mut may_stop_early = false;
-        // A short search says nothing about its length, and the ranges around it have paid for earlier ones.
+        // A search that has used little work is skipped. It may stop at any value, and the cost of the ranges around it
+        // already includes its earlier runs.
         for range in
             self.ranges.iter().rev().filter(|range| !range.may_stop_early || is_dominant(range.spent_before))
         {
@@ -142,7 +143,7 @@ impl WorkSituation<'_> {
         Integer::from(factor.ceil_ref()).to_u32().unwrap_or(u32::MAX)
     }
 
-    /// Rounds `factor` up to 1, 2 or 5 times a power of ten.
+    /// Suggests `factor`, rounded up to 1, 2 or 5 times a power of ten.
     fn suggest(&self, words: Words, factor: u32) -> Message {
         let limit = self.shown_limit();
         if self.factor >= WORK_FACTOR_MAX {

@@ -31,7 +31,7 @@ impl AnswerRules {
         if self.choices.takes_work_factor { self.work.max(1) } else { 1 }
     }
 
-    /// Returns a budget that is `units` by default.
+    /// Multiplies a default budget by the factor of work.
     pub(crate) fn budget_units(self, units: u64) -> u64 {
         units.saturating_mul(self.work_factor().into())
     }

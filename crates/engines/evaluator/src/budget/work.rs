@@ -53,7 +53,7 @@ impl From<Cancelled> for EvalStop {
     }
 }
 
-/// Only a refusal leaves the crate `analysis` in this way.
+/// Callers handle the other failures first, so only a refusal is expected here.
 impl From<Failure> for EvalStop {
     fn from(failure: Failure) -> Self {
         if let Failure::Refused(refusal) = failure { Self::Refused(refusal) } else { malformed() }
@@ -98,15 +98,15 @@ pub(crate) struct Denial {
     pub(super) place: Option<Box<Message>>,
 }
 
-/// Makes a budget larger for the enclosures that many digits need. All other work keeps the plain budget, so a
-/// statement of integers is shared or refused as early with many digits as with few.
+/// Multiplies the budget for enclosures of a high precision, if many digits are compared. All other work keeps the plain
+/// budget. So the digits do not change when a statement of integers is refused or becomes a scan.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BudgetGrowth {
     pub(crate) factor: u64,
-    /// The lowest precision that gets the larger budget.
+    /// The precisions from `bits_min` to `bits_max` get the larger budget.
     pub(crate) bits_min: u32,
     pub(crate) bits_max: u32,
-    /// Replaces `bits_max` in an optional computation, which may use up whatever it is given.
+    /// Replaces `bits_max` in an [attempt](WorkBudget::attempt), which may use up any budget that it gets.
     pub(crate) optional_bits_max: u32,
 }
 
@@ -170,8 +170,8 @@ impl<'c> WorkBudget<'c> {
         refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))
     }
 
-    /// If a charge was refused, notes that the work since `spent_before` and that charge together are needed `times`
-    /// times.
+    /// If a charge was refused, raises the estimate of the missing work. That charge and the work since `spent_before` are
+    /// one of `times` equal parts.
     pub(crate) fn multiply_need(&mut self, spent_before: u64, times: u64) {
         let done = self.spent() - spent_before;
         if let Some(denial) = &mut self.denial {
@@ -202,7 +202,8 @@ impl<'c> WorkBudget<'c> {
         self.remaining
     }
 
-    /// Runs an enclosure with the budget for its precision. It uses up the same fraction of the plain budget.
+    /// Runs an enclosure with the budget that [`BudgetGrowth`] gives its precision. If it spends a fraction of that budget,
+    /// the plain budget loses the same fraction.
     pub(crate) fn at_precision<T>(
         &mut self,
         bits: u32,
@@ -225,7 +226,7 @@ impl<'c> WorkBudget<'c> {
         result
     }
 
-    /// Runs a computation in which no precision makes the budget larger.
+    /// Runs a computation with the plain budget at every precision.
     pub(crate) fn without_growth<T>(&mut self, compute: impl FnOnce(&mut Self) -> T) -> T {
         let growth = self.growth.take();
         let result = compute(self);
@@ -293,7 +294,8 @@ fn rounded(bits: u128) -> Message {
     }
 }
 
-/// Returns the bit length of the magnitude. GMP's own function divides, and every exact step asks several times.
+/// Returns the bit length of the magnitude. It avoids the division in GMP's function, because every exact step calls it
+/// several times.
 pub(crate) fn integer_bits(value: &Integer) -> u64 {
     let limbs = value.as_limbs();
     limbs.last().map_or(0, |top| 8 * size_of_val(limbs) as u64 - u64::from(top.leading_zeros()))

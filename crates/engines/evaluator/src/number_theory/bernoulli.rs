@@ -6,7 +6,7 @@
 //!
 //! - The primes above L change the product by a factor within L^(1 - n) of 1. With L^(n - 1) >= 2^(b + 3), that changes N
 //!   by at most 1/8.
-//! - All else is computed with b + 64 bits. The rounding of pi counts n times, and there are fewer than n + 64 other
+//! - Everything else is computed with b + 64 bits. The rounding of pi counts n times, and there are fewer than n + 64 other
 //!   roundings. Since n < 2^25, they change N by less than 2^-30.
 //!
 //! So the nearest integer is N.

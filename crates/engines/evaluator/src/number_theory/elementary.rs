@@ -14,7 +14,7 @@ use crate::budget::work::{
     refuse, shown,
 };
 
-/// Counts the prime factors of the positive `n`. `weight` says how often one with a given exponent counts.
+/// Counts the prime factors of the positive `n`. `weight` maps a prime's exponent to its contribution.
 pub(crate) fn count_factors(
     work: &mut WorkBudget<'_>,
     name: &str,
@@ -48,7 +48,7 @@ pub(crate) fn iroot(work: &mut WorkBudget<'_>, n: &Integer, degree: &Integer) ->
         return Err(refuse(RefusalKind::Undefined, Words::NotReal.of(["iroot".into(), shown(&n.into())])));
     }
     work.charge(8 * product_units(integer_bits(n)))?;
-    // A larger degree has the same root of the magnitude, which is 0 or 1.
+    // Every degree above the bit length gives the same root of |n|, which is 0 or 1.
     let degree = degree.to_u32().unwrap_or(u32::MAX).min(n.significant_bits() + 1);
     let (root, remainder) = n.abs_ref().complete().root_rem(Integer::new(), degree);
     Ok(if *n < 0 { -root - u32::from(!remainder.is_zero()) } else { root })
@@ -60,7 +60,7 @@ pub(crate) fn is_power(work: &mut WorkBudget<'_>, x: &Rational, degree: &Integer
         return Ok(false);
     }
     let magnitude = x.abs_ref().complete();
-    // No exact value has so many bits as this degree.
+    // Saturating is safe, because no exact value has 2^32 - 1 bits.
     let degree = degree.to_u32().unwrap_or(u32::MAX);
     Ok(magnitude == 1 || perfect_root(work, &magnitude, degree)?.is_some())
 }
@@ -82,7 +82,7 @@ pub(crate) fn ilog(work: &mut WorkBudget<'_>, n: &Integer, base: &Integer) -> Re
     Ok(nearest - u32::from(base.pow(nearest).complete() > *n))
 }
 
-/// Follows the order modulo a word (`words::order`). The modulus must be positive.
+/// Returns the order of `base`, by the method that `words::order` uses for words. The modulus must be positive.
 pub(crate) fn multiplicative_order(
     work: &mut WorkBudget<'_>,
     base: &Integer,

@@ -10,7 +10,7 @@ use crate::{
     words::WIDE_BITS_MAX,
 };
 
-/// No wide integer has more decimal digits.
+/// Every wide integer has at most this many decimal digits.
 const SHORT_DIGITS_MAX: u64 = WIDE_BITS_MAX as u64 / 3;
 
 pub(crate) fn value(work: &mut WorkBudget<'_>, number: &Number) -> Result<Rational, EvalStop> {
@@ -21,7 +21,7 @@ pub(crate) fn value(work: &mut WorkBudget<'_>, number: &Number) -> Result<Ration
     convert(&number.digits, number.exponent).ok_or_else(|| refuse(RefusalKind::Syntax, Words::Malformed))
 }
 
-/// Converts a literal that takes about as long to convert as to parse. That includes every wide integer.
+/// Converts a short literal without a charge, because that takes about as long as parsing it. Every wide integer is short.
 pub(crate) fn short_value(number: &Number) -> Option<Rational> {
     let digits = number.digits.trim_end_matches('0');
     if digits.is_empty() {

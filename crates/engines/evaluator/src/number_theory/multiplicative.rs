@@ -25,8 +25,8 @@ pub(crate) fn moebius(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer,
     product(work, Function::Moebius, n, 0, &|_, exponent| Integer::from(-i32::from(exponent == 1)))
 }
 
-/// Returns the sum of the k-th powers of the divisors. With d, also n / d is a divisor, so the sum for -k is that for k
-/// over n^k.
+/// Returns the sum of the k-th powers of the divisors. If d divides n, so does n / d. So sigma(n, -k) is
+/// sigma(n, k) / n^k.
 pub(crate) fn sigma(work: &mut WorkBudget<'_>, n: &Integer, k: &Integer) -> Result<Rational, EvalStop> {
     if *n == 1 || k.is_zero() {
         return divisor_count(work, n).map(Rational::from);

@@ -10,7 +10,7 @@
 //!
 //! By Rademacher's bound, the terms after the N-th add less than
 //! `1.12 / sqrt(N) + 0.06 sqrt(N / (n - 1)) sinh(2.57 sqrt(n) / N)`. For N just above sqrt(n) and n above 1400 that is
-//! below 1/4. Each term is computed to far less than 1/(4N), so p(n) is the nearest integer.
+//! below 1/4. The error of each term is far below 1/(4N), so p(n) is the nearest integer.
 
 use expression::Function;
 use job::expressions::Words;
@@ -39,7 +39,7 @@ pub(crate) fn partitions(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integ
         return Err(malformed());
     };
     let precision = size + GUARD_BITS;
-    // Finding the l takes k steps for each k.
+    // `indices` takes 2k steps for each k, which is about n steps in all.
     work.charge(2 * n + 2 * elementary_units(precision.into()))?;
     let pi = Float::with_val(precision, Constant::Pi);
     let scale = Float::with_val(precision, 24 * n - 1).sqrt() * &pi / 6_u32;

@@ -72,8 +72,8 @@ fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalSt
     RULES.primality(work, n, PROOF_SHARES)
 }
 
-/// Like [`primality`], for a caller that refuses a probable prime. If most of the budget was spent before, the number
-/// is not to blame, and the refusal is the usual one for too much work.
+/// Like [`primality`], for a caller that refuses a probable prime. If most of the budget was already spent, the proof
+/// may have failed for that reason. The refusal is then the usual one for too much work.
 fn required_primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
     let is_mostly_spent = work.spent() > work.remaining();
     match primality(work, n)? {
@@ -155,8 +155,8 @@ fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, Ev
     Ok(if is_lucas_probable_prime(work, n)? { None } else { Some(false) })
 }
 
-/// Charges for a test that takes `powers` modular powers. If the budget lacks them, the refusal names the work for all
-/// tests and a proof, since the number may be prime.
+/// Charges for a test that takes `powers` modular powers. If that exceeds the budget, the refusal estimates the work
+/// of all tests and a proof, since the number may be prime.
 fn charge_test(work: &mut WorkBudget<'_>, powers: u64, bits: u64) -> Result<(), EvalStop> {
     let units = powers * power_units(bits);
     work.charge(if units <= work.remaining() { units } else { POWERS_WITH_PROOF * power_units(bits) })
@@ -179,7 +179,7 @@ mod tests {
         }
     }
 
-    /// These pass Fermat's test for every base, so only the witnesses and the search for a divisor keep them out.
+    /// These pass Fermat's test for every base, so only the witnesses and the search for a divisor reject them.
     #[test]
     fn no_carmichael_number_is_proven_prime() {
         let control = Control::default();

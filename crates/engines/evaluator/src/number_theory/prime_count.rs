@@ -44,7 +44,7 @@ fn call(work: &mut WorkBudget<'_>, function: Function, argument: u64) -> Result<
     }
 }
 
-/// Continues [`words::call`] beyond the table of small primes, as the lanes do.
+/// Evaluates `prime_pi` or `prime` of a word beyond the table of [`words::call`], at the cost that the lanes assume.
 pub(crate) fn far_call(
     work: &mut WorkBudget<'_>,
     function: Function,
@@ -57,7 +57,7 @@ pub(crate) fn far_call(
 fn answer(work: &mut WorkBudget<'_>, question: RankQuestion) -> Result<u64, EvalStop> {
     let units = work.ranks.as_mut().map_or_else(|| question.units_alone(), |account| account.enter(question));
     if let Err(stop) = work.charge(units) {
-        // The evaluation may go on after a refusal, and has not paid.
+        // The evaluation may go on after this refusal. Later calls must not get a discount for an unpaid one.
         work.ranks.iter_mut().for_each(RankAccount::forget);
         return Err(stop);
     }

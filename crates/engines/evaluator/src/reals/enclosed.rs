@@ -23,20 +23,20 @@ use crate::budget::work::{
 pub(crate) const PRECISION_BITS_FIRST: u32 = 128;
 /// The memory that a step takes, apart from the digits of its number.
 const STEP_BITS: u64 = 1024;
-/// The higher precisions that a question goes on to are expected to multiply the cost of an enclosure by this.
+/// A refusal for work assumes that the later, higher precisions multiply an enclosure's cost by this.
 const REFINEMENT_FACTOR: u64 = 4;
-/// The cost of fewer steps says nothing about the rest of the code.
+/// A refusal for work extrapolates the cost of a term as if at least this many of its steps had run.
 const SAMPLE_STEPS_MIN: usize = 16;
 
 /// The precisions for comparing sides to a number of significant digits.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_field_names, reason = "a name ends with its unit")]
 pub(crate) struct PrecisionLimits {
-    /// The maximum: four times the bits of those digits, plus room for 1,200 digits of cancellation.
+    /// The highest precision: four times the bits of the compared digits, plus room for 1,200 digits of cancellation.
     pub(crate) last_bits: u32,
-    /// That of an [`EnclosedStep::Fixed`]: those digits, or 100 if that is more, plus 28 for rounding errors.
+    /// The precision of an [`EnclosedStep::Fixed`]: the compared digits, but at least 100, plus 28 for rounding errors.
     pub(crate) fixed_bits: u32,
-    /// That at which an integral or an infinite sum aims: those digits plus 28.
+    /// The target precision of an integral or an infinite sum: the compared digits plus 28.
     pub(super) aimed_bits: u32,
 }
 
@@ -49,7 +49,7 @@ impl PrecisionLimits {
         }
     }
 
-    /// Returns the first of the [`precisions`] that holds `aimed_bits`.
+    /// Returns the first of the [`precisions`] that is at least `aimed_bits`.
     pub(crate) fn limit_bits(self) -> u32 {
         self.aimed_bits.next_power_of_two()
     }
@@ -139,7 +139,7 @@ impl SharedTerm {
         self.term.held_bits + 2 * (STEP_BITS + u64::from(self.remembered_bits_max))
     }
 
-    /// Keeps the remembered enclosure as it is.
+    /// Makes the remembered enclosure read-only.
     pub(crate) fn freeze(&self) {
         self.remembered.write().unwrap_or_else(PoisonError::into_inner).is_frozen = true;
     }
@@ -255,7 +255,7 @@ impl IntervalOp {
             Self::Multiply | Self::Divide => 400 + 8 * product_units(u64::from(precision_bits)),
             Self::Logarithm => 2 * function_units(Function::Ln, precision_bits),
             Self::Power => 12 * elementary_units(u64::from(precision_bits)),
-            // It charges for itself.
+            // `special::agm` charges its own cost.
             Self::Agm => 0,
         }
     }
@@ -308,7 +308,7 @@ fn run_steps(
     let spent_before = work.spent();
     for (index, step) in steps.iter().enumerate() {
         let outcome = run_step(work, &mut stack, step, precision_bits).inspect_err(|_| {
-            // The remaining steps are expected to cost as much as the earlier ones, unless those are few.
+            // The remaining steps are expected to cost as much as the earlier ones, on average.
             let times = steps.len().div_ceil((index + 1).max(SAMPLE_STEPS_MIN));
             work.multiply_need(spent_before, times as u64);
         })?;
@@ -352,7 +352,7 @@ pub(crate) fn function_units(function: Function, precision_bits: u32) -> u64 {
     factor * elementary_units(u64::from(precision_bits))
 }
 
-/// Each bit of the exponent takes up to two products at each end. A longer exponent than a word is refused.
+/// Each bit of the exponent takes up to two products at each end of the interval. An exponent beyond 64 bits is refused.
 pub(crate) fn integer_power_units(exponent: &Integer, precision_bits: u32) -> u64 {
     let products = 6 * integer_bits(exponent).min(u64::BITS.into());
     let inverse_units = if *exponent < 0 { IntervalOp::Divide.units(precision_bits) } else { 0 };

@@ -1,4 +1,4 @@
-//! Keeps the code of enclosed values small, although variables copy it and loops extend it.
+//! Keeps the code of enclosed values small when variables copy it and loops extend it.
 //!
 //! A variable holds a reference to a [`SharedTerm`], so a copy is one step, and the term is enclosed once for each
 //! precision. A long sum and a long chain of such references are *fixed*: one interval replaces their code. It still
@@ -19,7 +19,7 @@ use crate::budget::work::{EvalStop, WorkBudget};
 const DEPTH_MAX: u32 = 128;
 /// The cost of the allocations for a shared or a fixed term.
 const ALLOCATION_UNITS: u64 = 300;
-/// Narrowing a scan's constant may use one in this many parts of the remaining work budget.
+/// Narrowing a scan's constant may use `1 / NARROWING_SHARES` of the remaining budget.
 const NARROWING_SHARES: u64 = 2;
 
 /// The shared terms of one evaluation.
@@ -55,14 +55,14 @@ impl Sharing {
         Ok(EnclosedTerm::new(EnclosedStep::Shared(shared)))
     }
 
-    /// Notes a term that remembers its enclosure, so that it can be frozen.
+    /// Registers an analytic term, so that [`Self::freeze`] reaches its remembered enclosure.
     pub(crate) fn register(&mut self, term: AnalyticTerm) -> Arc<AnalyticTerm> {
         let term = Arc::new(term);
         self.analytic_terms.push(Arc::downgrade(&term));
         term
     }
 
-    /// Like [`Self::share`], for the value of a variable. That is refused unless it is defined, even if it is never used.
+    /// Like [`Self::share`], for the value of a variable. Refuses an undefined value, even if it is never used.
     pub(crate) fn bind(
         &mut self,
         work: &mut WorkBudget<'_>,
@@ -81,12 +81,12 @@ impl Sharing {
     ) -> Result<EnclosedTerm, EvalStop> {
         work.charge(ALLOCATION_UNITS)?;
         let interval = |work: &mut WorkBudget<'_>| self.first_interval(work, term, self.limits.fixed_bits);
-        // A larger budget would keep a long sum with one worker, although all of them can share it.
+        // With a larger budget, one worker would compute a long sum that should become a scan for all workers.
         let interval = if term.has_limit() { interval(work) } else { work.without_growth(interval) }?;
         Ok(EnclosedTerm::new(EnclosedStep::Fixed(Box::new(interval))))
     }
 
-    /// Encloses a constant of a scan so narrowly that few points will have to enclose it again.
+    /// Encloses a constant of a scan at the fixed precision. It remembers that enclosure, which serves most points.
     pub(crate) fn narrow(&self, work: &mut WorkBudget<'_>, term: &EnclosedTerm) -> Result<(), EvalStop> {
         work.attempt(NARROWING_SHARES, |work| enclose(work, term, self.limits.fixed_bits)).map(drop)
     }

@@ -20,7 +20,7 @@ const BOUND_FIRST: u64 = 250;
 const STAGE_2_FACTOR: u64 = 100;
 /// The giant step of stage 2, which writes each prime as a multiple of `STRIDE` plus or minus an offset.
 const STRIDE: u64 = 210;
-/// The cost of a product modulo a number of up to 128 bits, with its share of the search for primes.
+/// The cost of a product modulo a number of up to 128 bits, including its share of the time to list the primes.
 const WORD_PRODUCT_UNITS: u64 = 20;
 
 #[derive(Debug, Clone, Copy)]
@@ -32,7 +32,7 @@ pub(super) struct CurveChoice {
 }
 
 impl CurveChoice {
-    /// Returns the curve to try on a number of `bits` bits after `curves` others.
+    /// Returns the next curve for a number of `bits` bits, after `curves` curves have been tried.
     pub(super) fn after(curves: u32, bits: u64) -> Self {
         // With too high a bound, a curve finds all prime factors of a small number at once and splits nothing.
         let bound_max = 8 << (bits / 10).min(32);

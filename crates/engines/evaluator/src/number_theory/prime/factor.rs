@@ -21,7 +21,7 @@ use crate::{
     words,
 };
 
-/// Trial division ends here, or at twice the last prime that it found. So it factors a factorial.
+/// Trial division goes up to this, or to twice the last prime factor if that is more. So it factors a factorial completely.
 const TRIAL_END: u64 = 4096;
 
 type Visited = Result<ControlFlow<()>, EvalStop>;

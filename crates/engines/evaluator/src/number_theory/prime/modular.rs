@@ -5,7 +5,7 @@ use rug::{Assign, Integer};
 
 use crate::budget::work::{EvalStop, WorkBudget, product_units};
 
-/// GMP raises to a power in one step if the modulus has up to this many bits, which takes a tenth of a second.
+/// For a modulus of up to this many bits, one call of GMP computes the power. It takes at most a tenth of a second.
 const ONE_STEP_BITS_MAX: u32 = 8192;
 
 /// Returns the cost of [`power`] if the exponent and the modulus have `bits` bits. [`lucas`] costs twice as much.

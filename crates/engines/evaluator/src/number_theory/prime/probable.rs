@@ -111,7 +111,7 @@ mod tests {
             assert!(passes || !is_prime_u64(n), "{n}");
             pseudoprimes.extend((passes && !is_prime_u64(n)).then_some(n));
         }
-        // Those of the extra strong test (OEIS A217719), and one more because U(d) is not examined.
+        // These are the pseudoprimes of the extra strong test (OEIS A217719), and one more because U(d) is not examined.
         assert_eq!(pseudoprimes, [989, 3239, 5777, 10_469, 10_877]);
     }
 }

@@ -26,7 +26,7 @@ use super::{
 };
 use crate::budget::work::{EvalStop, WorkBudget, integer_bits, linear_units};
 
-/// A proof may use one in this many parts of the remaining work budget.
+/// A proof may use `1 / PROOF_SHARES` of the remaining budget.
 pub(super) const PROOF_SHARES: u64 = 2;
 /// The trial division bound for n - 1 and n + 1. ECM finds the larger factors.
 pub(super) const TRIAL_LIMIT: u32 = 1 << 14;
@@ -36,11 +36,11 @@ const FACTOR_SHARES: u64 = 8;
 
 type ProofResult = Result<Option<Primality>, EvalStop>;
 
-/// The steps in which the versions of answers differ.
+/// The replaceable steps of a proof.
 pub(super) struct ProofRules {
     /// Returns whether a number is prime, or `None` if that needs a proof.
     pub(super) quick_test: fn(&mut WorkBudget<'_>, &Integer) -> Result<Option<bool>, EvalStop>,
-    /// Returns the cost of a curve of ECM, from the bits of the number.
+    /// Returns the cost of one curve of ECM on a number of the given bit length.
     pub(super) curve_units: fn(u64, CurveChoice) -> u64,
     /// Checks the conditions in the module comment. Returns `None` if too few factors are known.
     pub(super) conclude: fn(&mut WorkBudget<'_>, &Integer, &[PartialFactorization; 2]) -> ProofResult,
@@ -137,7 +137,7 @@ impl ProofRules {
         Ok(())
     }
 
-    /// Tries to split each composite factor with the curve that follows `curves` others.
+    /// Tries one more curve on each composite factor. `curves` is the number of curves that were tried before.
     fn split(
         &self,
         work: &mut WorkBudget<'_>,

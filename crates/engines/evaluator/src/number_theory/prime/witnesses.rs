@@ -1,9 +1,9 @@
 //! Checks the conditions of [`proof`] for many prime factors at once.
 //!
 //! Let N be n - 1 or n + 1, and g an element with g^N = 1. It is a *witness* for a prime q if g^(N/q) is not 1 modulo
-//! any prime factor of n. To get all these powers, raise g to N over the product of the primes. Then halve the primes
-//! again and again, and give each half the power to the product of the other half. For k primes that takes the time of
-//! log2(k) powers, not of k.
+//! any prime factor of n. To get all these powers, let P be the product of the primes, and compute g^(N/P). Then split
+//! the list of primes in two, and recurse into each half with the element raised to the product of the other half. For k
+//! primes that takes the time of log2(k) powers, not of k.
 //!
 //! For n + 1, the element is t = s / s', where s = a + sqrt(D) and s' is its conjugate. The coefficient of sqrt(D) in
 //! s^k is 0 modulo p exactly if t^k = 1. Since t has norm 1, and D is coprime to p, that holds exactly if t^k + t^-k = 2.
@@ -22,7 +22,7 @@ use super::{
 };
 use crate::budget::work::{EvalStop, WorkBudget, gcd_units, integer_bits, product_units};
 
-/// The number of elements that are tried. Each is no witness for a prime q with probability 1/q.
+/// The number of elements that are tried. Each fails to be a witness for a prime q with probability 1/q.
 const ELEMENTS: usize = 64;
 /// Quadratic non-residues are sought below this. For n = k! ± 1, there is none up to k.
 const NON_RESIDUE_END: u32 = 1 << 20;
@@ -37,7 +37,7 @@ pub(super) fn conclude(
     let root = n.sqrt_ref().complete();
     let mut factors: Vec<&PrimePower<'_>> = Vec::new();
     let mut factored = Integer::from(1);
-    // Each neighbour that takes part costs a whole power, so one alone is better than both.
+    // Each of n - 1 and n + 1 costs a full modular power, so try each alone before both.
     for excluded in [Some(true), Some(false), None] {
         if factored > root {
             break;
@@ -154,8 +154,8 @@ impl WitnessGroup<'_> {
         }
     }
 
-    /// Takes g to the power of N over the product of `primes`. Adds to `failed` those for which g is no witness. Returns
-    /// whether g^N is 1, as it is for a prime n.
+    /// `element` is g^(N/P), where P is the product of `primes`. Adds to `failed` the primes for which g is no witness.
+    /// Returns whether g^N is 1, as it is for a prime n.
     fn test<'p>(
         &self,
         work: &mut WorkBudget<'_>,

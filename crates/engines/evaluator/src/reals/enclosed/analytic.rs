@@ -1,10 +1,10 @@
-//! Encloses a value of the crate `analysis`, and chooses the precisions at which that is worth its work.
+//! Encloses a value with the crate `analysis`, and chooses the precisions at which to compute it.
 //!
-//! An integral or an infinite sum is computed roughly, and then with 28 digits more than are compared. A precision beyond
-//! that gets only a share of the budget. Where the share does not suffice, the narrowest enclosure so far stays.
+//! An integral or an infinite sum is first computed roughly, and then with 28 digits more than are compared. A higher
+//! precision gets only a share of the budget. If the share runs out, the term keeps its narrowest enclosure so far.
 //!
-//! A *wide* enclosure lacks digits because the bound on a tail falls too slowly. It gets a little work first, and a share of
-//! the budget if that decides nothing.
+//! A *wide* enclosure lacks digits because the bound on a tail falls too slowly. The first precision spends little work on
+//! such a tail. If the caller asks for a higher one, the tail gets a share of the budget.
 
 use std::sync::{PoisonError, RwLock};
 
@@ -22,13 +22,13 @@ use crate::{
 
 /// The first precision of an integral or a sum. It nearly always settles the digits of a checksum.
 const ROUGH_BITS: u32 = 116;
-/// A further precision may use one in this many parts of the remaining budget.
+/// A further precision may use `1 / REFINEMENT_SHARES` of the remaining budget.
 const REFINEMENT_SHARES: u64 = 2;
-/// A slow tail may use one in this many parts of the remaining budget.
+/// A slow tail may use `1 / WIDE_SHARES` of the remaining budget.
 const WIDE_SHARES: u64 = 2;
 /// The most work on a slow tail at the first precision.
 const ROUGH_WIDE_UNITS: u64 = 5_000_000;
-/// An enclosure takes as much stack as so many shared terms.
+/// An analytic term needs as much stack as a chain of this many shared terms.
 const DEPTH: u32 = 8;
 
 type ExactCall = fn(&mut WorkBudget<'_>, Function, &[Rational]) -> Result<Option<Rational>, EvalStop>;
@@ -68,7 +68,7 @@ impl AnalyticTerm {
         self.problem.is_limit() || self.inputs.iter().any(EnclosedTerm::has_limit)
     }
 
-    /// Keeps the remembered enclosure as it is.
+    /// Makes the remembered enclosure read-only.
     pub(crate) fn freeze(&self) {
         self.remembered.write().unwrap_or_else(PoisonError::into_inner).is_frozen = true;
     }
@@ -137,7 +137,7 @@ impl AnalyticTerm {
         Ok(Ok(interval))
     }
 
-    /// Gives most of the remaining work to a value whose rough enclosure was wide.
+    /// Recomputes a value whose rough enclosure was wide, with three quarters of the remaining budget for its tails.
     fn narrow(
         &self,
         work: &mut WorkBudget<'_>,
@@ -164,7 +164,7 @@ impl AnalyticTerm {
         wide_units: Option<u64>,
         wide_cause: &mut Option<Message>,
     ) -> Result<Result<Complex, IntervalError>, EvalStop> {
-        // A job of digits promises all of them.
+        // A job of digits must deliver every digit, so a wide enclosure is of no use to it.
         let takes_wide = self.choices.takes_wide_enclosures && !work.methods.allows_long_values;
         let mut host = TermHost {
             term: self,
@@ -197,7 +197,8 @@ struct TermHost<'h, 'c> {
 }
 
 impl TermHost<'_, '_> {
-    fn passed<T>(&mut self, result: Result<T, EvalStop>) -> Result<T, Failure> {
+    /// Converts a stop for the crate `analysis`. A cancellation or a refusal for work is kept in `self.stop`.
+    fn forward<T>(&mut self, result: Result<T, EvalStop>) -> Result<T, Failure> {
         result.map_err(|stop| match stop {
             EvalStop::Refused(refusal) if refusal.kind != RefusalKind::Work => Failure::Refused(refusal),
             stop => {
@@ -211,7 +212,7 @@ impl TermHost<'_, '_> {
 impl Host for TermHost<'_, '_> {
     fn charge(&mut self, units: u64) -> Result<(), Failure> {
         let charged = self.work.charge(units);
-        self.passed(charged)
+        self.forward(charged)
     }
 
     fn require(&mut self, units: u64) -> Result<(), Failure> {
@@ -220,15 +221,15 @@ impl Host for TermHost<'_, '_> {
 
     fn charge_once(&mut self, table: Table, units: u64) -> Result<(), Failure> {
         let charged = self.work.charge_once(table, units);
-        self.passed(charged)
+        self.forward(charged)
     }
 
     fn input(&mut self, index: usize, bits: u32) -> Result<Interval, Failure> {
         let input = &self.term.inputs[index];
-        // Each new precision would compute an integral again.
+        // Rounding up the precision avoids computing an inner integral again for every small increase.
         let bits = if input.has_limit() { bits.next_power_of_two() } else { bits };
         let enclosure = run_steps(self.work, input.steps(), bits.max(PRECISION_BITS_FIRST));
-        match self.passed(enclosure)? {
+        match self.forward(enclosure)? {
             EnclosureResult::Within(interval) => Ok(interval),
             EnclosureResult::Unclear(reason) => Err(IntervalError::Unclear(reason).into()),
         }
@@ -236,7 +237,7 @@ impl Host for TermHost<'_, '_> {
 
     fn call(&mut self, function: Function, arguments: &[Rational]) -> Result<Rational, Failure> {
         let value = (self.term.exact_call)(self.work, function, arguments);
-        self.passed(value.and_then(|value| value.ok_or_else(malformed)))
+        self.forward(value.and_then(|value| value.ok_or_else(malformed)))
     }
 
     fn long_value(&mut self, function: Function, x: &Interval) -> Result<Option<Interval>, Failure> {
@@ -244,7 +245,7 @@ impl Host for TermHost<'_, '_> {
             return Ok(None);
         }
         let value = special::apply(self.work, function, x.clone());
-        Ok(Some(self.passed(value)??))
+        Ok(Some(self.forward(value)??))
     }
 
     fn remaining(&self) -> u64 {

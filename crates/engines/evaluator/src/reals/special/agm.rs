@@ -15,7 +15,7 @@ pub(super) fn agm(work: &mut WorkBudget<'_>, a: &Interval, b: &Interval) -> Spec
     if a.low < 0 || b.low < 0 {
         return Err(IntervalError::Unclear(Words::MeanNearZero).into());
     }
-    // A logarithm is such a mean of two numbers far apart.
+    // The cost is that of a logarithm, which MPFR computes as the mean of two numbers far apart.
     work.charge(4 * elementary_units(a.bits().into()))?;
     Ok(Interval {
         low: Float::with_val_round(a.bits(), a.low.agm_ref(&b.low), Round::Down).0,

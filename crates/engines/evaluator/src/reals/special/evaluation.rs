@@ -47,7 +47,7 @@ pub(super) struct MpfrFunction {
 }
 
 impl MpfrFunction {
-    /// Encloses the value at one number. A value that is not exact lies below the successor of its rounding down.
+    /// Encloses the value at one number. MPFR rounds it down, so the next float is an upper bound.
     pub(super) fn at(&self, work: &mut WorkBudget<'_>, x: &Float) -> SpecialResult {
         charge_call(work, self.name, x.prec(), (self.units)(x))?;
         let mut low = x.clone();

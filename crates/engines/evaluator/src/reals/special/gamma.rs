@@ -107,7 +107,7 @@ fn pole_distance(low: &Float, high: &Float) -> Option<Float> {
 }
 
 /// Returns the precision that MPFR needs. Near a pole, its reflection formula loses the leading zeros of the distance.
-/// From twice the precision on, it takes the pole's term alone.
+/// If the lost bits reach twice the precision, MPFR uses only the term of the pole.
 fn working_bits(x: &Float) -> u64 {
     let exponent = pole_distance(x, x).and_then(|distance| distance.get_exp()).unwrap_or(0);
     let bits = u64::from(x.prec());

@@ -30,11 +30,12 @@ const GUARD_BITS: u32 = 64;
 /// The number of steps of R that make one fraction.
 const BLOCK_STEPS: u32 = 32;
 
+/// Returns whether this module encloses the functions at `x`, in place of MPFR.
 pub(crate) fn takes(work: &WorkBudget<'_>, x: &Interval) -> bool {
     work.methods.allows_long_values && x.bits() >= BITS_MIN && x.low > -ARGUMENT_MAX && x.high < ARGUMENT_MAX
 }
 
-/// `x` is no pole.
+/// `x` must not be a pole.
 pub(super) fn gamma(work: &mut WorkBudget<'_>, x: &Float) -> SpecialResult {
     let bits = x.prec();
     let x = point(x, bits + GUARD_BITS);
@@ -49,7 +50,7 @@ pub(super) fn gamma(work: &mut WorkBudget<'_>, x: &Float) -> SpecialResult {
     Ok(value.with_bits(bits))
 }
 
-/// `x` holds no pole.
+/// `x` must not contain a pole.
 pub(super) fn digamma(work: &mut WorkBudget<'_>, x: &Interval) -> SpecialResult {
     let bits = x.bits();
     let shift = shift(x);
@@ -59,7 +60,7 @@ pub(super) fn digamma(work: &mut WorkBudget<'_>, x: &Interval) -> SpecialResult 
     let end = start.sum(&h);
     let ratio = by_series(work, &end)?.quotient(&by_series(work, &start)?)?;
     let mean = interval_function::apply(Function::Ln, 0, ratio)?.quotient(&h)?;
-    // The mean is the value at some place between the start and the end.
+    // By the mean value theorem, digamma equals this mean somewhere between `start` and `end`.
     let distance = t.difference(&Interval { low: start.low, high: end.high });
     let mut value = distance.product(&up_to(bits, 2)).sum(&mean);
     for step in shift.min(0)..shift.max(0) {

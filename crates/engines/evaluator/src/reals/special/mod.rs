@@ -3,7 +3,7 @@
 //! MPFR rounds each function correctly, so an enclosure is the same with every version of MPFR. Each module proves that
 //! its enclosure holds for every number in an interval.
 //!
-//! The cost of a call depends on its argument, so these functions charge for themselves. The costs were measured with
+//! The cost of a call depends on its argument, so these functions charge the budget themselves. The costs were measured with
 //! MPFR 4.2 at 128 to 8192 bits.
 
 mod agm;

@@ -98,7 +98,7 @@ fn accelerated(work: &mut WorkBudget<'_>, s: &Interval) -> SpecialResult {
     // The weights alternate in sign. Each is smaller than the last by a coefficient of T(n, 1 + 2x).
     let mut weight = scale.clone();
     let mut coefficient = Integer::from(1);
-    // The error of at most 1 / d, times d.
+    // The sum is scaled by d, so its error of at most 1 / d becomes ±1.
     let mut sum = Interval { low: Float::with_val(bits, -1), high: Float::with_val(bits, 1) };
     let quarters = quarters(s).filter(|_| work.methods.allows_long_values);
     let mut powers = Vec::new();
@@ -124,7 +124,8 @@ fn quarters(s: &Interval) -> Option<u32> {
     quarters.to_u32_saturating().filter(|count| s.low == s.high && quarters == *count && *count < 1000)
 }
 
-/// Returns k^-s. `powers` has those of 1 to k / 2. Given [`quarters`], two roots replace the logarithm and the exponential.
+/// Returns k^-s. `powers` has j^-s for j from 1 to k / 2. Given [`quarters`], two square roots replace the logarithm and
+/// the exponential.
 fn power(k: u32, s: &Interval, quarters: Option<u32>, powers: &[Interval]) -> Interval {
     if let Some(divisor) = (2..=k.isqrt()).find(|divisor| k.is_multiple_of(*divisor)) {
         return positive_product(&powers[divisor as usize - 1], &powers[(k / divisor) as usize - 1]);
