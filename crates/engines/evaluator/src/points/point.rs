@@ -1,4 +1,4 @@
-//! Evaluates a scan at single points with exact arithmetic, which defines what it means.
+//! Evaluates a scan at single points with exact arithmetic. These results define what the scan means.
 
 mod history;
 mod raised_budgets;
@@ -52,22 +52,22 @@ pub(crate) type Carried = Result<FixedValue, EvalStop>;
 /// A point that reads a running sum of more terms is refused.
 pub(crate) const SUM_TERMS_MAX: u128 = 1 << 44;
 
-/// A point that an enclosed entry of a table leaves unsettled is evaluated again as it is written, if the entry has at most
-/// so many turns, or the statement at most so many positions.
+/// If an enclosed entry of a table leaves a point unsettled, the point is evaluated again without tables. This requires
+/// that either the entry's turns or the statement's positions are within this limit.
 const REPEATED_TURNS_MAX: u64 = 1 << 12;
 
 /// What all points of a task have in common.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PointSetup<'s> {
     pub(crate) rules: AnswerRules,
-    /// The budget of each point, with the factor of work.
+    /// The budget of each point, already multiplied by the job's factor of work.
     pub(crate) point_units: u64,
     /// Values that replace the scan's constants.
     pub(crate) captured: &'s [Option<ScanValue>],
     pub(crate) control: &'s Control,
 }
 
-/// Threads may share it. The result at a point does not depend on which others were evaluated.
+/// A compiled scan, which threads may share. The result at a point does not depend on which others were evaluated.
 #[derive(Debug)]
 pub(crate) struct PointEvaluator<'s> {
     scan: &'s Scan,
@@ -82,7 +82,7 @@ pub(crate) struct PointEvaluator<'s> {
     nexts: Vec<CodeAddress>,
     body: CodeAddress,
     quick_body: Option<QuickTerm>,
-    /// The events of the scan's own header.
+    /// The coverage events of the scan's own header.
     events: HeaderCoverage,
     initial_coverage: Coverage,
     has_gate: bool,
@@ -95,7 +95,7 @@ pub(crate) struct PointEvaluator<'s> {
 /// Which conditions of the header are still to be evaluated at a point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Untested {
-    /// A guard is neither true nor false.
+    /// A guard of the point is unsettled or refused.
     GuardsAndFilter,
     Filter,
     Nothing,
@@ -104,21 +104,21 @@ pub(crate) enum Untested {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PointResult {
     pub(crate) value: PointValue,
-    /// See [`ChecksumKind`](crate::routine::ChecksumKind).
+    /// See [`ChecksumKind`](crate::choices::ChecksumKind).
     pub(crate) checksum: u128,
     pub(crate) coverage: Coverage,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum PointValue {
-    /// The filter is false. Or it is unsettled, and the body makes that irrelevant: it is true in a `for`, or false in
-    /// a `find` or a `count`.
+    /// The filter is false. An unsettled filter also counts if it cannot matter: the body is true in a `for`, or false
+    /// in a `find` or a `count`.
     Filtered,
     Boolean(bool),
     Term(Integer),
     /// A term of a scan that [has fractions](Scan::has_fractions).
     Number(FixedValue),
-    /// Only for a boolean body. An unsettled filter of a term is refused.
+    /// Occurs only with a boolean body. If the body is a term, an unsettled filter refuses the point.
     Unsettled(Uncertainty),
     /// An unsettled point of a `find` or a `count` that is a hit if every probable prime is prime.
     ProbableHit,
@@ -145,7 +145,7 @@ impl<'s> PointEvaluator<'s> {
         self.for_table(scan, self.tables.task.clone())
     }
 
-    /// Returns the evaluator of a scan that has the first of these constants, and reads `tables`.
+    /// Returns the evaluator of a scan that reads `tables`, and whose constants are a prefix of this scan's.
     pub(crate) fn for_table(&self, scan: &'s Scan, tables: TaskTables<'s>) -> Self {
         let Self { rules, point_units, control, .. } = *self;
         Self::compiled(scan, PointSetup { rules, point_units, captured: &[], control }, tables)
@@ -169,7 +169,7 @@ impl<'s> PointEvaluator<'s> {
         self.control
     }
 
-    /// Returns an evaluator without constants, and the addresses of their code.
+    /// Returns an evaluator whose constants are not evaluated yet, and the addresses of their code.
     fn compiled(scan: &'s Scan, setup: PointSetup<'s>, tables: TaskTables<'s>) -> (Self, Vec<CodeAddress>) {
         let headers = scan.headers();
         let tables = ScanTables::new(scan, tables);
@@ -227,7 +227,7 @@ impl<'s> PointEvaluator<'s> {
         self.point_units = point_units;
     }
 
-    /// Returns what the scan has met before its first point.
+    /// Returns the coverage before the first point: that of the constants, and that the header is reached.
     pub(crate) fn initial_coverage(&self) -> Coverage {
         self.initial_coverage
     }
@@ -242,7 +242,7 @@ impl<'s> PointEvaluator<'s> {
         self.events.evaluated
     }
 
-    /// Returns the precision of values that are fixed.
+    /// Returns the precision of an enclosed [`FixedValue`].
     pub(crate) fn precision_bits(&self) -> u32 {
         PrecisionLimits::for_digits(self.rules.digits()).fixed_bits
     }
@@ -270,14 +270,14 @@ impl<'s> PointEvaluator<'s> {
         Ok((fixed_values(&mut evaluator, &self.starts)?, evaluator.coverage()))
     }
 
-    /// Returns the term at a point, if it is a fraction of words that is quick to compute.
+    /// Returns the term at a point, if the body is a [`QuickTerm`] and its value is a fraction of words.
     #[inline]
     pub(crate) fn quick_term(&self, point: &[i128]) -> Option<WordFraction> {
         self.quick_body.as_ref()?.value(point)
     }
 
-    /// Evaluates a point. `carried` has the running sums at the point, or the variables of a `with` before it, which
-    /// change if the point passes the filter. A refusal has the form that workers vote on.
+    /// Evaluates a point. `carried` has either the running sums at the point, or the variables of a `with` before it. The
+    /// variables are updated if the point passes the filter. A refusal has the form that workers vote on.
     pub(crate) fn evaluate(
         &self,
         point: &[i128],
@@ -337,7 +337,7 @@ impl<'s> PointEvaluator<'s> {
         evaluator.read_tables(&self.tables, attempt.point);
         let outcome = self.run(&mut evaluator, attempt);
         let Some(turns) = evaluator.enclosed_entry_turns() else { return outcome };
-        // An entry has a fixed precision, and the term itself has none.
+        // An entry of a table has a fixed precision. Evaluating its term anew may reach a higher one.
         let may_gain = match &outcome {
             Ok((result, _)) => {
                 matches!(result.value, PointValue::Unsettled(_))
@@ -348,7 +348,7 @@ impl<'s> PointEvaluator<'s> {
         if !may_gain {
             return outcome;
         }
-        // A sample reads the tables, so it cannot tell whether many points can afford their written terms.
+        // No sample can justify a raised budget here, since sampled points read the tables.
         let raised_units = if self.has_few_points() { self.raised_units(attempt.point)? } else { None };
         let written = &PointAttempt { units: raised_units.unwrap_or(attempt.units), ..*attempt };
         match self.run(&mut self.attempting_evaluator(written), written) {
@@ -390,7 +390,7 @@ impl<'s> PointEvaluator<'s> {
 
     fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
         let mut arithmetic = Arithmetic::new(self.rules, WorkBudget::new(units, self.control));
-        // A short trial must stay short.
+        // Only a full budget comes with free work for counting primes, so that a short trial stays short.
         if let Some(account) = arithmetic.work.ranks.as_mut().filter(|_| units >= RANGE_VALUE_WORK_UNITS_MAX)
         {
             *account = RankAccount::of_point();
@@ -399,7 +399,7 @@ impl<'s> PointEvaluator<'s> {
             .with_sides(self.sides, point)
     }
 
-    /// Each guard has a budget of its own, and adds nothing to the checksum or the coverage.
+    /// Evaluates the untested conditions. Each guard has its own budget, and adds no checksum or coverage.
     fn filter(&self, evaluator: &mut Evaluator<'_>, attempt: &PointAttempt<'_>) -> Result<Truth, EvalStop> {
         let mut truth = Truth::True;
         if attempt.untested == Untested::GuardsAndFilter {

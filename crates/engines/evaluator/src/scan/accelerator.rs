@@ -9,7 +9,7 @@ use crate::routine::{PointRun, PointTotals, Routine};
 pub trait Accelerator {
     type Error: From<Cancelled>;
 
-    /// Is called for a box of several variables. Returns whether all further runs of the task shall be wrapped.
+    /// Returns whether all further runs of the task shall be wrapped. Only a box of several variables asks this.
     fn wrap_rows(&self, _routine: &Routine, _rows: &WrappedRows) -> bool {
         false
     }
@@ -66,7 +66,7 @@ pub trait Accelerator {
     }
 }
 
-/// The most that the next call of [`Accelerator::run`] takes.
+/// The limits on the runs for the next call of [`Accelerator::run`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchShape {
     pub run_length: u32,
@@ -78,8 +78,9 @@ pub struct BatchShape {
 pub enum PointRunReport {
     /// Every point is settled, and none ends the scan.
     Settled(PointTotals),
-    /// The run has a counterexample, or from the CPU also a refused or unsettled point.
+    /// The run has a counterexample. The CPU also reports this for a refused or unsettled point.
     Ends,
+    /// The device cannot settle every point, and leaves the run to the CPU.
     Deferred,
 }
 

@@ -20,7 +20,7 @@ pub(super) struct ChunkScanner<'s> {
 }
 
 impl ChunkScanner<'_> {
-    /// The runs have at most as many points together as the tiers take.
+    /// `runs` must not have more points in all than the routines take in one chunk.
     pub(super) fn scan(self, runs: &[PointRun]) -> Result<ScanPart, Cancelled> {
         let settled = self.tiers.settle(runs, self.inputs, self.listed_max, self.evaluator)?;
         let mut part = ScanPart::default();
@@ -89,11 +89,11 @@ impl ChunkScanner<'_> {
 
 /// Finds the points of some runs by their indices, which must ascend.
 pub(super) struct PointCursor<'r> {
-    /// They begin with the run of the last point that was found.
+    /// The remaining runs, beginning with that of the point found last.
     runs: &'r [PointRun],
     /// The index of the first point of `runs`.
     start: u32,
-    /// Empty unless it is a point of the first run.
+    /// The point found last, or empty if that is not in the first of `runs`.
     point: Vec<i128>,
 }
 

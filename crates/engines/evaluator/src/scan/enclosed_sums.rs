@@ -20,7 +20,7 @@ const STRETCH_BYTES_MAX: usize = 1 << 20;
 /// The running sums along consecutive points.
 pub(super) struct RowSums<'a, 's> {
     outer: &'a [i128],
-    /// Those that no stretch has taken.
+    /// The values of the last variable that no stretch covers yet.
     values: RangeInclusive<i128>,
     sums: Vec<RowSum<'a, 's>>,
 }
@@ -41,7 +41,7 @@ pub(super) struct SumStretch {
 }
 
 impl<'a, 's> RowSums<'a, 's> {
-    /// Computes the terms at `values` of the last variable, on all threads. `before` has the sums before them.
+    /// Computes the terms at `values` of the last variable, on all threads. `before` has the sums before these terms.
     pub(super) fn new(
         terms: &'a [SumTerms<'s>],
         before: Vec<Carried>,

@@ -1,5 +1,5 @@
 //! Answers the ranges of the answer versions 1 to 3: one variable, one block, and the checksum
-//! [`Mixed`](crate::routine::ChecksumKind::Mixed), which includes a counterexample. Signed outcomes depend on this.
+//! [`Mixed`](crate::choices::ChecksumKind::Mixed), which includes a counterexample. Signed outcomes depend on this.
 
 use arithmetic::control::Control;
 use expression::Scan;
@@ -82,7 +82,7 @@ fn range_answer(part: ScanPart, rules: AnswerRules) -> RangeAnswer {
             let value = unsettled.first[0];
             match unsettled.reason {
                 Uncertainty::SidesAgree => RangeAnswer::Unsettled { value, digits: rules.digits(), checksum },
-                // No plan has a range of a version that gives these.
+                // Only later versions give these, and their plans have no ranges.
                 Uncertainty::FewerDigits(_) | Uncertainty::WideDigits(_) | Uncertainty::NearZero(_) => {
                     RangeAnswer::Unsettled { value, digits: 0, checksum }
                 }

@@ -1,7 +1,7 @@
 //! Keeps the running sums of a task, and adds their terms only when a point reads them.
 //!
 //! A point is first evaluated with the sums that are at hand. If it reads another, that sum catches up, and the point is
-//! evaluated again. So a filter, a guard or a short circuit saves the terms that it would save of a plain sum.
+//! evaluated again. So a sum that a filter, a guard or a short circuit skips costs nothing, just like a plain sum.
 
 use std::collections::VecDeque;
 
@@ -18,12 +18,12 @@ use crate::{
 
 /// The most terms that a sum adds before the first point of a row, if it starts anew in each row.
 const ROW_LEAD_IN_MAX: i128 = 1 << 32;
-/// A sum that catches up also computes later terms, on all threads: one for so many terms that it has.
+/// A sum of n terms that has caught up prefetches up to `n / PREFETCHED_SHARE` further terms, on all threads.
 const PREFETCHED_SHARE: i128 = 4;
-/// A sum of integers does so only if it was at most so far behind. Routines add up longer gaps faster.
+/// A sum of integers prefetches only if it lagged by at most this many terms. Routines add up longer gaps faster.
 const PREFETCHING_GAP_MAX: i128 = 16;
 
-/// The running sums for some values of the variables before their own.
+/// The running sums of a scan, for fixed values `outer` of the variables before the one that they run over.
 #[derive(Debug, Default)]
 pub(super) struct LazySums {
     outer: Vec<i128>,
@@ -33,9 +33,9 @@ pub(super) struct LazySums {
 #[derive(Debug)]
 struct LazySum {
     value: Carried,
-    /// The value of the sums' variable at which it has `value`. It is `i128::MIN` before the first term.
+    /// The value of the sums' variable up to which `value` is added up. It is `i128::MIN` before the first term.
     reached: i128,
-    /// The terms after `reached` up to `fetched`, each with the value at which the sum gains it.
+    /// The prefetched terms after `reached` up to `fetched`, each paired with its value of the variable.
     ahead: VecDeque<(i128, Carried)>,
     fetched: i128,
 }
@@ -47,7 +47,7 @@ pub(super) struct SumSources<'a, 's> {
     pub(super) evaluator: &'a ComparedEvaluator<'s>,
     /// The index of the sums' variable.
     pub(super) variable: usize,
-    /// Whether the plan has bounded the terms before the first point.
+    /// Whether outcomes carry the sums. The planner has then already limited their terms before the first point.
     pub(super) is_carried: bool,
 }
 
@@ -84,7 +84,7 @@ impl LazySum {
 }
 
 impl LazySums {
-    /// Returns sums that have these values at `reached`, for the variables in `outer`.
+    /// Returns sums that have `values` where their variable is `reached` and the earlier variables are `outer`.
     pub(super) fn at(outer: &[i128], values: impl IntoIterator<Item = Carried>, reached: i128) -> Self {
         Self {
             outer: outer.to_vec(),
@@ -97,7 +97,7 @@ impl LazySums {
         !self.sums.is_empty() && self.outer == outer && self.sums.iter().all(|sum| sum.reached <= value)
     }
 
-    /// Returns the most terms that a sum lacks at `value` of the variable.
+    /// Returns how many terms the sum that lags most must still compute to reach `value` of the variable.
     pub(super) fn lag(&self, sources: SumSources<'_, '_>, outer: &[i128], value: i128) -> i128 {
         let precede = self.precede(outer, value);
         let lag = |(index, terms): (usize, &SumTerms<'_>)| {

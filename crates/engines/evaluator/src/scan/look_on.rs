@@ -1,11 +1,11 @@
-//! Looks for a counterexample to a `for` beyond the point at which it is refused, for a counted amount of work.
+//! Looks for a counterexample to a `for` beyond the point at which it is refused, within a budget of work.
 //!
 //! The search divides the points into *pieces*, and skips every point that is refused. Compiled routines do not count their
 //! work. So exact arithmetic first evaluates a fixed sample of each piece, and the piece's work is estimated from that.
 //! No clock is involved, and all workers stop at the same point. Running sums are added up anew at each point, so that the
 //! work for their terms is counted too.
 //!
-//! Where all points are refused for long, the search leaps ahead. So it also finds a counterexample behind a long stretch
+//! After many refused points in a row, the search leaps ahead. So it also finds a counterexample behind a long stretch
 //! of undefined values, and ends soon after a typo that leaves no value defined.
 
 use std::{ops::RangeInclusive, sync::Arc};
@@ -51,7 +51,7 @@ const ROW_UNITS: u64 = 1 << 10;
 const LEAP_SHARE: u128 = 256;
 /// The search leaps once consecutive refused points have cost this much.
 const LEAP_UNITS: u64 = 1 << 26;
-/// It takes no shorter leap, since its work then covers all refused points.
+/// The search takes no shorter leap: with so few positions, its budget suffices to try every refused point.
 const LEAP_POSITIONS_MIN: u128 = 1 << 14;
 
 /// Returns the one block of the task at `positions` of `scan`. Refuses it if a constant is refused.
@@ -97,21 +97,20 @@ struct Search<'a, 's> {
     control: &'s Control,
     budget_units: u64,
     spent_units: u64,
-    /// The work since the last leap, and since the last sampled point that was not refused.
+    /// The work since the last leap or the last sampled point that was not refused, whichever came later.
     refused_units: u64,
     has_left_out: bool,
-    /// That of the points that are not refused, in all pieces before the one with the counterexample. With a `with`, it is
-    /// their counted work.
+    /// Covers the points that are not refused, in all pieces before the one with the counterexample. In a scan with a
+    /// `with`, it is the counted work of the points instead.
     checksum: u128,
 }
 
-/// What the sample of a piece shows.
+/// The cost of a piece as estimated from its sample, and whether every sampled point was refused.
 struct PieceCost {
     units: u64,
     is_refused: bool,
 }
 
-/// What a thread makes of a chunk.
 enum ChunkResult {
     Checksum(u128),
     Counterexample(Point),
@@ -136,7 +135,7 @@ impl<'a> Search<'a, '_> {
         self.spent_units >= self.budget_units
     }
 
-    /// Returns the end of the block.
+    /// Searches `positions` piece by piece, and returns the end of the block.
     fn in_pieces(&mut self, positions: &RangeInclusive<u128>) -> Result<Option<BlockEnd>, Cancelled> {
         let last = *positions.end();
         let leap = (last - positions.start()) / LEAP_SHARE;
@@ -144,7 +143,7 @@ impl<'a> Search<'a, '_> {
         let mut piece_points = FIRST_PIECE_POINTS;
         let mut next = Some(*positions.start());
         while let Some(first) = next.filter(|first| *first <= last) {
-            // A walk passes over positions without points, and counts no work for them.
+            // A walk counts no work for positions without points, so a short window must bound that work.
             let length = if is_box { piece_points } else { piece_points.min(PIECE_UNITS_MAX / ROW_UNITS) };
             let window_last = last.min(first.saturating_add((length - 1).into()));
             let mut walk = self.walk(&(first..=window_last));

@@ -100,8 +100,8 @@ pub fn compare_sample(
     pass.concluded(scan_blocks(&pass, ScanProgress::default(), &CpuOnly, &mut |_| {}))
 }
 
-/// Repeats the fast pass as far as `place` depends on it, and compares it with the reference there. The place may come
-/// from a liar, so only points of the task are evaluated.
+/// Repeats the fast pass as far as `place` depends on it, and compares it with the reference there. A faulty worker may
+/// have named the place, so only points of the task are evaluated.
 ///
 /// # Errors
 /// Returns [`Cancelled`] if the task is cancelled.
@@ -114,7 +114,7 @@ pub fn compare_at(
 }
 
 /// Like [`compare_at`], but compares many points of the repeated pass. A fault may depend on the state that earlier chunks
-/// have left, and then strikes elsewhere in that pass. Every worker can repeat the difference that this finds.
+/// have left, and then strikes elsewhere in that pass. Every worker can reproduce a difference found here.
 ///
 /// # Errors
 /// Returns [`Cancelled`] if the task is cancelled.
@@ -208,7 +208,7 @@ fn scan_blocks<A: Accelerator>(
     Ok(progress.blocks)
 }
 
-/// What a block takes from the blocks of its task before it.
+/// The state that a block inherits from the earlier blocks of its task.
 #[derive(Debug, Clone, Copy)]
 pub struct BlockStart<'b> {
     pub earlier_hits: u64,
@@ -244,7 +244,7 @@ pub fn scan_block_from(
     pass.concluded(block_on_cpu(&pass, positions, start, true))
 }
 
-/// Like [`scan_block`], with exact arithmetic alone. Every other way must give the same.
+/// Like [`scan_block`], with exact arithmetic alone. Every faster method must give the same block.
 ///
 /// # Errors
 /// Returns [`Cancelled`] if the task is cancelled.
@@ -302,10 +302,10 @@ fn block_on_cpu(
     Ok(scanner.scan(rest, &CpuOnly, &mut |_, _| {})?.to_block(probable_max(task)))
 }
 
-/// What the scanner of a task refers to.
+/// A task with its prepared scan, tables and comparison, which the task's scanner refers to.
 struct FastPass<'t> {
     task: &'t ScanTask,
-    /// `None` if no plan has such a task.
+    /// `None` if the task is malformed.
     scan: Option<(Cow<'t, Scan>, ScanFilters)>,
     tables: Vec<Table>,
     comparison: Option<Arc<Comparison>>,
@@ -378,7 +378,7 @@ struct BlockRest {
 }
 
 impl<'s> TaskScanner<'s> {
-    /// Refuses a task that no plan has, and one whose constants are refused.
+    /// Refuses a malformed task, and one whose constants are refused.
     fn new(
         pass: &'s FastPass<'s>,
         positions: RangeInclusive<u128>,
@@ -402,7 +402,7 @@ impl<'s> TaskScanner<'s> {
         let stage_rules = StageRules { uses_routines, point_units: setup.point_units, control };
         let stage = Stage::new(scan, evaluator, stage_rules);
         let scanner = Box::new(OrderedScanner::new(task, stage, filters));
-        // A repeated comparison must not depend on the clock, which lets chunks grow.
+        // Chunks grow by the clock. A repeated comparison must not depend on that, so it begins with the largest.
         let is_repeated = comparison.is_some_and(|comparison| comparison.is_repeated());
         let chunk_points = if is_repeated { scanner.chunk_points_max() } else { 0 };
         Ok(Self::Ordered { scanner, chunk_points })

@@ -1,15 +1,17 @@
-//! Scans the blocks of a task whose points depend on each other, or whose terms may be fractions. Only the CPU does.
+//! Scans a task that has running sums, a `with`, or terms that may be fractions. Only the CPU runs such a task.
 //!
-//! - With integer running sums of the last variable, routines give a column of each sum, and evaluate the points. They
-//!   do so only where points read the sums.
-//! - [Enclosed sums](Scan::has_enclosed_sums) get columns too, but exact arithmetic adds them up.
-//! - Elsewhere a routine settles the points that read no running sum, and exact arithmetic the others, in order.
-//! - With carried sums that have no columns, with a `with`, or with fractions, a routine evaluates the filter alone, and
-//!   exact arithmetic the points that pass it: in order if the scan has such values, and else on all threads. The
-//!   checksum is that of the filter at each point where it is settled, and that of the rest at each point that passes. A
-//!   sum of fractions is evidence for its own terms, so these add nothing to the checksum.
-//! - For a [real record](Scan::seeks_real_record), routines enclose all terms, and exact arithmetic computes only those
-//!   that may be the record. The others cannot change it.
+//! Each batch takes two steps. First, routines settle as many points as they can. Then exact arithmetic evaluates the
+//! rest: in order if a point needs the sums or the `with` of earlier points, and otherwise on all threads.
+//!
+//! A routine can read a running sum of the last variable from a *column*, which holds the sum at each point of a run.
+//! Routines fill the columns of integer sums, and exact arithmetic those of [enclosed sums](Scan::has_enclosed_sums). For
+//! a [real record](Scan::seeks_real_record), routines enclose every term and settle those that cannot be the record.
+//!
+//! Without columns, routines settle the points that read no running sum, or they evaluate only the filter.
+//! [`ScanFilters::of`] chooses.
+//!
+//! A separate filter has a checksum at each point where it is settled, and the body adds another at each point that
+//! passes. The terms of a sum of fractions add none, since the sum itself is evidence for them.
 
 use std::{
     ops::RangeInclusive,
@@ -49,18 +51,18 @@ use crate::{
 const CHUNKS_PER_THREAD: usize = 2;
 /// The first chunks are short, so that few terms are computed beyond an early counterexample.
 const FIRST_CHUNK_POINTS: u32 = 4;
-/// To see whether a row reads its running sums, one in so many of its points is tried, up to a limit.
+/// To see whether a row reads its running sums, its last points are tried: one in this many, up to a limit.
 const TRIED_SHARE: u64 = 8;
 const TRIED_POINTS_MAX: u64 = 256;
 const TRIED_POINT_UNITS: u64 = 1 << 20;
-/// The sums catch up for the columns of a row if they lack at most so many terms for each of its points.
+/// A row gets columns only if its sums lag behind it by at most this many terms per point of the row.
 const LAG_PER_POINT_MAX: i128 = 64;
 /// Bounds the memory of a batch whose rows are short.
 const CHUNK_RUNS_MAX: usize = 1 << 10;
 /// Chunks grow while a batch takes less than this.
 const BATCH_TIME: Duration = Duration::from_millis(100);
 
-/// The filters of a scan and of its running sums, and its other variants, as scans of their own.
+/// The scans that are derived from a scan: its filter alone, the filters of its sums, and two rewritten forms.
 pub(super) struct ScanFilters {
     own: Option<Scan>,
     of_sums: Vec<Option<Scan>>,
@@ -74,7 +76,7 @@ pub(super) struct OrderedScanner<'s> {
     stage: FilteredStage<'s>,
     sums: Vec<SumTerms<'s>>,
     plain: Option<PlainSums<'s>>,
-    /// The sums that no outcome carries, as the last block has left them. They affect only the speed.
+    /// The uncarried sums at the end of the previous block. Keeping them affects only the speed.
     kept_sums: Mutex<LazySums>,
     terms: TermRules,
 }
@@ -90,14 +92,14 @@ struct OrderedState<'p> {
     are_plain_sums_refused: bool,
 }
 
-/// What a thread makes of a chunk with fractions.
-struct FractionChunk {
+/// The result of a chunk, and the values that its terms add to the enclosure of the block.
+struct ComputedChunk {
     part: ScanPart,
     values: Vec<ScanValue>,
 }
 
 impl ScanFilters {
-    /// Returns the variants that may read other tables than their scan.
+    /// Returns the derived scans that may read other tables than the original.
     pub(super) fn variants(&self) -> impl Iterator<Item = &Scan> {
         self.own.iter().chain(&self.dividing_by_sums)
     }
@@ -193,7 +195,7 @@ impl<'s> OrderedScanner<'s> {
             if was_full && began.elapsed() < BATCH_TIME {
                 *chunk_points = (*chunk_points * 4).min(self.stage.chunk_points_max());
             }
-            // A checkpoint does not say that plain sums were refused.
+            // A checkpoint cannot record that plain sums were refused, so none is written after that.
             let can_resume = walk.is_between_positions() && !state.are_plain_sums_refused;
             if let Some(position) = walk.position().filter(|_| state.part.end.is_none() && can_resume) {
                 self.store(position - 1, &mut state)?;
@@ -269,7 +271,7 @@ impl<'s> OrderedScanner<'s> {
         LazySums::at(&[], carried, first.saturating_sub(1))
     }
 
-    /// Lets the part carry the values after `position`.
+    /// Stores in the part the running sums, or the variables of a `with`, as they are after `position`.
     fn store(&self, position: u128, state: &mut OrderedState<'_>) -> Result<(), Cancelled> {
         if self.scan.carried_count() == 0 {
             return Ok(());
@@ -347,7 +349,7 @@ impl<'s> OrderedScanner<'s> {
         Ok(())
     }
 
-    /// Returns whether the sums are near consecutive runs of one row, and will be needed at their end.
+    /// Returns whether consecutive runs of one row should get columns: the sums lag little, and are needed at their end.
     fn is_worth_columns(&self, row: &[PointRun], state: &OrderedState<'_>) -> Result<bool, Cancelled> {
         let PointRun { outer, first, .. } = &row[0];
         let points = points_in(row);
@@ -382,8 +384,8 @@ impl<'s> OrderedScanner<'s> {
         Ok(true)
     }
 
-    /// Adds consecutive runs of one row. Returns false, and adds nothing, unless their running sums are words or
-    /// enclosed. It does so too at a refusal that plain sums may avoid.
+    /// Adds consecutive runs of one row with columns. Returns false and adds nothing if the running sums are neither
+    /// words nor enclosed, or if a point is refused that plain sums might answer.
     fn add_columns(&self, row: &[PointRun], state: &mut OrderedState<'_>) -> Result<bool, Cancelled> {
         let before = state.sums.values_at(self.sources(), &row[0].outer, row[0].first.saturating_sub(1))?;
         if self.scan.has_enclosed_sums() {
@@ -424,10 +426,10 @@ impl<'s> OrderedScanner<'s> {
             };
             chunks
                 .scan(std::slice::from_ref(run))
-                .map(|part| Some(FractionChunk { part, values: Vec::new() }))
+                .map(|part| Some(ComputedChunk { part, values: Vec::new() }))
         };
         let parts = row.par_iter().zip(columns).zip(starts).inspect(note_helpers()).map(scan_run);
-        let Some(parts) = parts.collect::<Result<Option<Vec<FractionChunk>>, Cancelled>>()? else {
+        let Some(parts) = parts.collect::<Result<Option<Vec<ComputedChunk>>, Cancelled>>()? else {
             return Ok(false);
         };
         if self.plain.is_some()
@@ -443,7 +445,7 @@ impl<'s> OrderedScanner<'s> {
         Ok(true)
     }
 
-    /// `before` has the sums before the row.
+    /// Adds a row with enclosed sums. `before` has the sums before the row.
     fn add_enclosed_columns(
         &self,
         row: &[PointRun],
@@ -548,7 +550,7 @@ impl<'s> OrderedScanner<'s> {
     }
 
     /// Computes a chunk of a real record. `inputs` has a column for each running sum.
-    fn record(&self, runs: &[PointRun], inputs: &[&[i128]]) -> Result<FractionChunk, Cancelled> {
+    fn record(&self, runs: &[PointRun], inputs: &[&[i128]]) -> Result<ComputedChunk, Cancelled> {
         let whole = &self.stage.whole;
         let settled = whole.tiers(runs).settle(runs, inputs, 0, &whole.evaluator)?;
         let mut open = [settled.contenders.as_slice(), &settled.set_aside].concat();
@@ -572,13 +574,13 @@ impl<'s> OrderedScanner<'s> {
             if part.end.is_some() {
                 let inputs: Vec<_> = inputs.iter().map(|column| &column[..index as usize]).collect();
                 let before = self.record(&first_points(runs, index), &inputs)?;
-                return Ok(FractionChunk { part: ScanPart { end: part.end, ..before.part }, ..before });
+                return Ok(ComputedChunk { part: ScanPart { end: part.end, ..before.part }, ..before });
             }
         }
-        Ok(FractionChunk { part, values: terms.finish() })
+        Ok(ComputedChunk { part, values: terms.finish() })
     }
 
-    fn append(&self, chunk: FractionChunk, state: &mut OrderedState<'_>) {
+    fn append(&self, chunk: ComputedChunk, state: &mut OrderedState<'_>) {
         if state.part.end.is_none() {
             self.terms.combine(&mut state.part.enclosure, &chunk.values);
             state.part.append(self.scan.goal, chunk.part, state.listed_max);
@@ -586,7 +588,7 @@ impl<'s> OrderedScanner<'s> {
     }
 
     /// Computes a chunk of a scan that carries nothing.
-    fn fractions(&self, runs: &[PointRun], untested: Untested) -> Result<FractionChunk, Cancelled> {
+    fn fractions(&self, runs: &[PointRun], untested: Untested) -> Result<ComputedChunk, Cancelled> {
         if self.scan.seeks_real_record() && untested == Untested::Filter {
             return self.record(runs, &[]);
         }
@@ -608,10 +610,9 @@ impl<'s> OrderedScanner<'s> {
         let mut cursor = PointCursor::new(runs);
         for (index, open) in passing.points {
             self.add_fraction(cursor.at(index), open, &mut part, &mut terms)?;
-
             if part.end.is_some() {
                 let before = self.fractions(&first_points(runs, index), untested)?;
-                return Ok(FractionChunk { part: ScanPart { end: part.end, ..before.part }, ..before });
+                return Ok(ComputedChunk { part: ScanPart { end: part.end, ..before.part }, ..before });
             }
         }
         if goal == Goal::Sum {
@@ -621,7 +622,7 @@ impl<'s> OrderedScanner<'s> {
         if let Some(integers) = integers {
             terms.add(Rational::from(integers).into());
         }
-        Ok(FractionChunk { part, values: terms.finish() })
+        Ok(ComputedChunk { part, values: terms.finish() })
     }
 
     #[inline]

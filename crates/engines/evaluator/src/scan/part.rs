@@ -29,13 +29,13 @@ pub(super) struct ScanPart {
     pub(super) end: Option<BlockEnd>,
     /// The checksum of the counterexample, which `totals` leaves out.
     pub(super) end_checksum: u128,
-    /// Its coverage, likewise.
+    /// The coverage of the counterexample, which `totals` leaves out too.
     pub(super) end_coverage: Coverage,
-    /// It lists all of them.
+    /// Lists every probable hit. [`ScanPart::to_block`] shortens the list.
     pub(super) probable: ProbableHits,
     /// The total of the terms, if the scan has fractions. [`ScanPart::append`] leaves it as it is.
     pub(super) enclosure: Option<ScanValue>,
-    /// The values after the points, likewise.
+    /// The carried values after the last point. [`ScanPart::append`] leaves them too.
     pub(super) carried: Vec<CarriedValue>,
 }
 
@@ -53,7 +53,7 @@ impl ScanPart {
         result: Result<PointResult, EvalStop>,
         listed_max: usize,
     ) -> Result<Option<FixedValue>, Cancelled> {
-        let result = match result.and_then(|result| self.fitting(goal, result)) {
+        let result = match result.and_then(|result| self.check_size(goal, result)) {
             Ok(result) => result,
             Err(stop) => {
                 self.end = Some(BlockEnd::Refused(point.to_vec(), stop.into_refusal()?));
@@ -93,7 +93,7 @@ impl ScanPart {
     }
 
     /// Refuses a term with which the value of a block could grow too large.
-    fn fitting(&self, goal: Goal, result: PointResult) -> Result<PointResult, EvalStop> {
+    fn check_size(&self, goal: Goal, result: PointResult) -> Result<PointResult, EvalStop> {
         let bits = match &result.value {
             PointValue::Term(term) => {
                 let factor = self.totals.value.as_ref().filter(|_| goal == Goal::Product);

@@ -16,10 +16,10 @@ pub(super) struct PlainSums<'s> {
     evaluator: ComparedEvaluator<'s>,
     /// Whether a running sum may be an enclosure.
     has_fractions: bool,
-    /// The events that have the same bits in both scans.
+    /// The coverage events that have the same bits with running sums and with plain ones.
     common_events: Coverage,
-    /// The events that the inner headers of the scan with running sums are evaluated. A point with plain sums claims
-    /// them all, so that it causes no wrong note.
+    /// The event "evaluated" of each inner header of the scan with running sums. A point with plain sums reports them
+    /// all, so that the answer does not wrongly note a header without values.
     inner_events: Coverage,
 }
 
@@ -36,7 +36,7 @@ impl<'s> PlainSums<'s> {
         Self { evaluator, has_fractions, common_events, inner_events }
     }
 
-    /// Returns `result`, or the result with plain sums if that says more.
+    /// Returns `result`, or the result with plain sums if that is more certain.
     ///
     /// Once plain sums are refused at an unsettled point, `are_refused` is set, and later unsettled points of the block stay
     /// as they are. Otherwise an identity of long sums would spend the whole budget at every point.

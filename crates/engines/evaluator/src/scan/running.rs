@@ -21,17 +21,17 @@ use crate::{
     values::{fixed::FixedValue, truth::unsettled_refusal},
 };
 
-/// A thread takes so many terms at a time.
+/// A thread takes this many terms at a time.
 const INTEGER_RUN_TERMS: u32 = 1 << 18;
 const FRACTION_RUN_TERMS: u32 = 1 << 12;
-/// A sum of fractions stays exact up to this size times the factor of work. The budget of a point covers no longer one
-/// that is summed anew.
+/// A sum of fractions stays exact up to this size times the factor of work. A plain sum could not reach a larger size
+/// within the budget of a point.
 pub(super) const EXACT_SUM_BITS: u64 = 1 << 17;
-/// Replaces that size if the points are so few that each has a larger budget.
+/// Replaces that size in a scan of few points, each of which has a larger budget.
 const FEW_POINTS_EXACT_BITS: u64 = 1 << 21;
 const FEW_POINTS_MAX: u128 = 100;
 
-/// A sum of fewer than 2^128 terms has at most so many bits more than its terms.
+/// A sum of fewer than 2^128 terms has at most this many bits more than its terms.
 const GROWTH_BITS: u64 = 256;
 
 /// The terms of one running sum.
@@ -68,7 +68,7 @@ impl SumLimits {
     }
 }
 
-/// Returns whether the scan takes a fraction apart.
+/// Returns whether the scan calls a function that needs the numerator or the denominator of a fraction.
 fn needs_exact_values(scan: &Scan) -> bool {
     let is_exact = |step: &PostfixStep| {
         matches!(step, PostfixStep::Call(Function::Numerator | Function::Denominator | Function::Valuation))
@@ -118,8 +118,9 @@ impl SumTerms<'_> {
             if batch.is_empty() {
                 break;
             }
-            let terms =
-                |run: &PointRun| if has_fractions { self.each(run) } else { Ok(vec![(0, self.total(run)?)]) };
+            let terms = |run: &PointRun| {
+                if has_fractions { self.passing_terms(run) } else { Ok(vec![(0, self.total(run)?)]) }
+            };
             let terms: Vec<_> =
                 batch.par_iter().inspect(note_helpers()).map(terms).collect::<Result<_, _>>()?;
             for (_, term) in terms.into_iter().flatten() {
@@ -148,8 +149,8 @@ impl SumTerms<'_> {
         }
     }
 
-    /// Returns the terms that the sum gains at `values` of its variable, each with the value at which it does. The list
-    /// ends at the first that is refused.
+    /// Returns the terms that the sum gains at `values` of its variable, each paired with its value of the variable.
+    /// Terms after a refused one may be left out.
     pub(super) fn gains(
         &self,
         outer: &[i128],
@@ -158,7 +159,11 @@ impl SumTerms<'_> {
         let runs: Vec<PointRun> = self.runs(outer, values, self.fraction_run_terms()).collect();
         let gains = |run: &PointRun| {
             let first = run.first - i128::from(self.sum.offset);
-            Ok(self.each(run)?.into_iter().map(|(index, term)| (first + i128::from(index), term)).collect())
+            Ok(self
+                .passing_terms(run)?
+                .into_iter()
+                .map(|(index, term)| (first + i128::from(index), term))
+                .collect())
         };
         let gains: Vec<Vec<_>> =
             runs.par_iter().inspect(note_helpers()).map(gains).collect::<Result<_, _>>()?;
@@ -166,7 +171,7 @@ impl SumTerms<'_> {
     }
 
     /// Returns the terms of the points that pass the filter, up to the first that is refused.
-    fn each(&self, run: &PointRun) -> Result<Vec<(u32, Carried)>, Cancelled> {
+    fn passing_terms(&self, run: &PointRun) -> Result<Vec<(u32, Carried)>, Cancelled> {
         let runs = std::slice::from_ref(run);
         let mut cursor = PointCursor::new(runs);
         let mut terms = Vec::new();
@@ -179,7 +184,7 @@ impl SumTerms<'_> {
         Ok(terms)
     }
 
-    /// Returns `None` if the point adds nothing.
+    /// Returns the term at a point, or `None` if the point adds nothing.
     fn term(&self, point: &[i128], untested: Untested) -> Result<Option<Carried>, Cancelled> {
         let evaluator = &self.stage.whole.evaluator;
         if untested == Untested::Nothing
@@ -227,7 +232,7 @@ impl SumTerms<'_> {
     }
 
     /// Returns the integer term that the sum gains at each point of `run`, whose last variable is that of the sum.
-    /// Returns `None` if one is refused, or if they do not fit words.
+    /// Returns `None` if a term is refused, or if a term or their total does not fit a word.
     pub(super) fn column(&self, run: &PointRun) -> Result<Option<TermColumn>, Cancelled> {
         let values = run.first..=run.first + i128::from(run.length - 1);
         let mut terms = Vec::new();
@@ -256,7 +261,7 @@ impl SumTerms<'_> {
 }
 
 impl TermColumn {
-    /// Replaces each term with the sum up to it, from `start` on. Returns `None` if one does not fit a word.
+    /// Replaces each term with `start` plus all terms up to it. Returns `None` if such a sum does not fit a word.
     pub(super) fn into_sums(mut self, start: i128) -> Option<Vec<i128>> {
         let mut sum = start;
         for term in &mut self.terms {

@@ -36,7 +36,7 @@ use crate::{
 const CHUNKS_PER_THREAD: u32 = 4;
 /// The first chunks are short, so a statement that fails at once is answered at once.
 const FIRST_CHUNK_POINTS: u32 = 8;
-/// A routine takes about as long for this many points as for fewer.
+/// A routine is hardly faster for fewer points than this.
 const LANE_CHUNK_POINTS_MIN: u32 = 128;
 /// A short batch is not split into smaller chunks than this, since a loop ends each chunk with mostly idle lanes.
 const SPLIT_POINTS_MIN: u32 = 1 << 12;
@@ -47,10 +47,10 @@ const CHUNK_RUNS_MAX: usize = 1 << 10;
 const BATCH_TIME: Duration = Duration::from_millis(100);
 /// An accelerator gets the next routine once it defers more than one in this many runs.
 const DEFERRED_SHARE_MAX: usize = 8;
-/// The CPU first looks for the hits of an accelerator's run in these multiples of the points that should have them.
+/// To list the first hits of an accelerator's run, the CPU tries these multiples of the length that should hold them.
 const LISTING_MARGINS: [u64; 2] = [3, 32];
 
-/// The points below a guard that is not settled are evaluated so many at a time.
+/// The batch for points below an unsettled or refused guard, which only exact arithmetic evaluates.
 const DOUBTFUL_BATCH: BatchShape = BatchShape { run_length: 1 << 10, runs: 1 << 10, points: 1 << 10 };
 
 /// Scans the blocks of one task.
@@ -78,7 +78,7 @@ pub(super) struct ScanTuning {
     pub(super) later_blocks: Vec<RangeInclusive<u128>>,
     /// The next blocks, if an accelerator has run them together with an earlier one.
     ahead: VecDeque<AcceleratedBatch>,
-    /// It is set once the accelerator takes wrapped runs.
+    /// `Some` once the accelerator takes wrapped runs.
     wrapped: Option<WrappedRows>,
 }
 
@@ -104,7 +104,7 @@ impl ScanTuning {
         }
     }
 
-    /// Lets the accelerator choose wrapped runs, unless it has run some ahead.
+    /// Offers wrapped runs to the accelerator, unless it has already run later blocks.
     fn offer_rows(&mut self, scan: &Scan, accelerator: &impl Accelerator) {
         if self.wrapped.is_none()
             && self.ahead.is_empty()
@@ -133,13 +133,13 @@ impl ScanTuning {
     }
 }
 
-/// A share of a batch.
+/// A part of a batch, which one thread finishes.
 enum BatchPiece<'r> {
     Settled(PointTotals),
     Open(&'r [PointRun]),
-    /// A run of an accelerator, which may be wrapped.
+    /// A run that an accelerator has left to the CPU. It may be wrapped.
     Returned(&'r PointRun),
-    /// Such a run that is settled, and whose first `wanted` hits must be listed.
+    /// A run that an accelerator has settled. The CPU must still find its first `wanted` hits.
     Unlisted {
         run: &'r PointRun,
         totals: PointTotals,
@@ -193,7 +193,7 @@ impl<'s> BlockScanner<'s> {
                 Some(routine) => accelerator.batch_shape(routine, self.estimated_points(&tuning.sides))?,
                 None => accelerator.allow_cpu().map(|()| None)?,
             };
-            // A block that has been run ahead needs no new shape.
+            // If the accelerator has run this block in advance, its reports are used even if it takes no further batch.
             match shape.or(tuning.ahead.front().map(|batch| batch.shape)) {
                 Some(shape) => {
                     let batch = self.next_accelerated(walk, shape, tuning, accelerator)?;
@@ -403,7 +403,7 @@ impl<'s> BlockScanner<'s> {
         if let PointRunReport::Settled(totals) = &reports[split.stretch] {
             let rows = tuning.rows_of(&split.runs[split.stretch]);
             if let Some(difference) = subject.compare_totals(&stretch, &rows, totals) {
-                // A difference that the CPU has too is the one to report.
+                // If the CPU differs from the reference too, its difference is reported instead.
                 subject.compare_many_of(|| scan_rows(self.chunk_scanner(tuning, 0), rows))?;
                 return Err(subject.stop_for(difference).into());
             }
@@ -411,7 +411,7 @@ impl<'s> BlockScanner<'s> {
         Ok(split.joined(self.scan.goal, reports))
     }
 
-    /// Runs the routines on `run` again, as far as it is a run of the task. They then compare it with the reference.
+    /// Runs the routines again on the part of `run` that belongs to the task, to compare them with the reference.
     pub(super) fn repeat(&self, run: &PointRun) -> Result<(), Cancelled> {
         let start = [run.outer.as_slice(), &[run.first]].concat();
         let position = self.scan.position_of(&start).filter(|position| self.positions.contains(position));
@@ -435,7 +435,7 @@ impl<'s> BlockScanner<'s> {
         Ok(())
     }
 
-    /// Returns the accelerator's reports. If it defers many runs, it gets the next routine for them and all later ones.
+    /// Returns the accelerator's reports. If it defers many runs, it gets the next routine for those and all later runs.
     fn accelerate<A: Accelerator>(
         &self,
         runs: &[PointRun],

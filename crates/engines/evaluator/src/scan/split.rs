@@ -1,4 +1,4 @@
-//! Gives a stretch of an accelerator's points a run of its own, and joins the reports afterwards.
+//! Cuts a stretch out of an accelerator's run for the reference to check, and joins the reports afterwards.
 
 use std::ops::Range;
 
@@ -35,7 +35,7 @@ impl SplitRuns {
         Self { runs: split, stretch: stretch.run + usize::from(start > 0), pieces }
     }
 
-    /// Returns a report for each of the original runs. The first piece that is not settled decides that of its run.
+    /// Returns a report for each of the original runs. The cut run gets that of its first unsettled piece, if any.
     pub(super) fn joined(&self, goal: Goal, mut reports: Vec<PointRunReport>) -> Vec<PointRunReport> {
         let joined = reports.drain(self.pieces.clone()).reduce(|earlier, later| match (earlier, later) {
             (PointRunReport::Settled(mut totals), PointRunReport::Settled(more)) => {

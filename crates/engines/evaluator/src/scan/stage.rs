@@ -1,4 +1,4 @@
-//! Prepares a scan, or a part of one, for its points: its exact evaluator, and the routines for the values so far.
+//! A *stage* has the exact evaluator and the routines of a scan, or of a part such as its filter.
 
 use std::{
     ops::RangeInclusive,
@@ -44,10 +44,10 @@ struct PreparedTiers {
 pub(super) struct PassingPoints {
     /// Their indices, ascending, each with the conditions that are still open at it.
     pub(super) points: Vec<(u32, Untested)>,
-    /// The checksum and the coverage of the filter, at the points where it is true or false. Or the totals of the points
-    /// that read no running sum.
+    /// The totals of the points that routines have settled. For a filter alone, these are its checksum and its coverage
+    /// at the points where it is true or false.
     pub(super) totals: PointTotals,
-    /// The indices of the first hits among the latter.
+    /// The indices of the first hits among the settled points.
     pub(super) first_hits: Vec<u32>,
 }
 
@@ -124,7 +124,7 @@ impl<'s> Stage<'s> {
             }
         }
         points.sort_unstable_by_key(|(index, _)| *index);
-        // The headers of the filter alone have other numbers than in their scan.
+        // The events of headers are dropped, since the filter alone numbers its headers differently from the whole scan.
         let coverage = Coverage(totals.coverage.0 & Coverage::FRACTION_REMAINDER.0);
         Ok(PassingPoints {
             points,
@@ -133,7 +133,7 @@ impl<'s> Stage<'s> {
         })
     }
 
-    /// Settles the points of a scan that [divides by its sums](Scan::dividing_by_sums), as far as they read none.
+    /// Settles the points that read no running sum. The scan must [divide by its sums](Scan::dividing_by_sums).
     fn reading_sums(&self, runs: &[PointRun], hits_wanted: usize) -> Result<PassingPoints, Cancelled> {
         let zeros = vec![0; runs.iter().map(|run| run.length as usize).sum()];
         let inputs =
@@ -141,7 +141,7 @@ impl<'s> Stage<'s> {
         self.unsettled(runs, &inputs, hits_wanted)
     }
 
-    /// Settles what routines can. `inputs` has a column for each running sum.
+    /// Runs the routines, and returns the points that they leave open. `inputs` has a column for each running sum.
     pub(super) fn unsettled(
         &self,
         runs: &[PointRun],
@@ -165,7 +165,7 @@ pub(super) struct FilteredStage<'s> {
 }
 
 impl<'s> FilteredStage<'s> {
-    /// `filter` is the filter of `whole` alone, unless that stays with the body.
+    /// `filter` is the filter of `whole` as a scan of its own, or `None` if it is evaluated with the body.
     pub(super) fn new(whole: Stage<'s>, filter: Option<&'s Scan>) -> Self {
         Self {
             filter: filter.map(|filter| whole.for_part(filter)),
@@ -190,7 +190,7 @@ impl<'s> FilteredStage<'s> {
         if sieved.is_some_and(|stage| stage.scan.gate().is_some()) { GATED } else { UNGATED }
     }
 
-    /// `untested` is what the walk has left open for all of `runs`.
+    /// Returns the points that need exact arithmetic. `untested` is what the walk has left open for all of `runs`.
     pub(super) fn passing(&self, runs: &[PointRun], untested: Untested) -> Result<PassingPoints, Cancelled> {
         if let Some(filter) = self.filter.as_ref().filter(|_| untested == Untested::Filter) {
             return filter.passing(runs);
@@ -198,9 +198,9 @@ impl<'s> FilteredStage<'s> {
         if let Some(stage) = self.without_sums.as_ref().filter(|_| untested == Untested::Filter) {
             return stage.reading_sums(runs, self.hits_wanted);
         }
-        let has_nothing = untested == Untested::Filter && self.whole.scan.header.filter.is_none();
+        let is_unconditional = untested == Untested::Filter && self.whole.scan.header.filter.is_none();
         let untested =
-            if has_nothing && self.whole.scan.has_fractions { Untested::Nothing } else { untested };
+            if is_unconditional && self.whole.scan.has_fractions { Untested::Nothing } else { untested };
         let points = (0..runs.iter().map(|run| run.length).sum()).map(|index| (index, untested)).collect();
         Ok(PassingPoints { points, ..PassingPoints::default() })
     }

@@ -1,7 +1,7 @@
-//! Combines the terms of a scan that has fractions, into the values that [`ValueTotal`] takes.
+//! Combines the terms of a scan with fractions into the values that [`ValueTotal`] takes.
 //!
-//! Each term of a sum is rounded outwards to the scale by itself, so the order of the terms does not matter. The other
-//! goals combine their terms in order.
+//! A sum is a multiple of `1 / scale`. Each term is rounded outwards to such a multiple, so the order of the terms does
+//! not matter. The other goals combine their terms in order.
 
 use std::cmp::Ordering;
 
@@ -14,7 +14,7 @@ use crate::values::{
     quick::WordFraction,
 };
 
-/// The enclosure of a minimum or a maximum keeps its own denominator if that has at most so many bits.
+/// The enclosure of a minimum or a maximum keeps its own denominator if that has at most this many bits.
 const DENOMINATOR_BITS_MAX: u32 = 1 << 16;
 
 /// Every denominator up to this one divides the scale.
@@ -29,20 +29,20 @@ pub(super) struct TermRules {
     precision_bits: u32,
 }
 
-/// Consecutive terms.
+/// Accumulates consecutive terms.
 #[derive(Debug)]
 pub(super) struct TermRun<'r> {
     rules: &'r TermRules,
-    /// The terms of a sum times the scale, each rounded down.
+    /// The sum of the terms, each multiplied by the scale and rounded down.
     low: Integer,
-    /// By how much that may fall short.
+    /// The upper bound of that sum is `low + width`.
     width: Integer,
-    /// Further terms of a sum, whose common denominator divides the scale.
+    /// The sum of further terms with one denominator. That divides the scale, so adding them first loses nothing.
     pending: Option<WordFraction>,
     has_sum: bool,
     /// The best fraction of words so far, for a minimum or a maximum.
     best: Option<WordFraction>,
-    /// The terms of the other goals that may matter.
+    /// The factors of a product, or the candidates for a minimum or a maximum.
     kept: Vec<ScanValue>,
     last: Option<FixedValue>,
     scratch: [Integer; 2],

@@ -17,19 +17,19 @@ use crate::{
     routine::{Expectation, PointRun, Routine, RoutineSource},
 };
 
-/// The narrow routine is dropped once the wide one settles more than one in this many points of a chunk.
+/// A routine is skipped for good once the next, wider one settles more than one in this many points of a chunk.
 const WIDE_SHARE_MAX: u64 = 4;
-/// The same for a routine that wrongly expects whole quotients. The next one is hardly slower.
+/// A routine that expects whole quotients has this stricter limit, since the routine for fractions is hardly slower.
 const FRACTION_SHARE_MAX: u64 = 256;
 
 /// The routines for some bounds of the variables, the narrow one first.
 #[derive(Debug, Default)]
 pub(super) struct RoutineTiers {
-    /// Those for an accelerator, which read no table. Empty if no routine can express the body.
+    /// The routines for an accelerator. They read no table. Empty if no routine can express the body.
     pub(super) routines: Vec<Routine>,
-    /// Those for the CPU, or else the routines of the filter alone.
+    /// The routines for the CPU. If none can express the body, these evaluate only the filter.
     lanes: Vec<LaneCode>,
-    /// So many of them expect whole quotients.
+    /// How many of the first `lanes` expect whole quotients.
     whole_tiers: usize,
     /// The index of the routine that the CPU tries first.
     first: AtomicUsize,
@@ -64,7 +64,7 @@ impl RoutineTiers {
         self.lanes.first()?.sieved_points()
     }
 
-    /// Settles what it can. `inputs` has a column for each input of the routines, with a value for each point.
+    /// Runs each routine on the points that are still open. `inputs` has a column for each input, with a value per point.
     pub(super) fn settle(
         &self,
         runs: &[PointRun],
@@ -75,8 +75,8 @@ impl RoutineTiers {
         self.run(runs, LaneRequest { inputs, hits_wanted, ..LaneRequest::default() }, evaluator)
     }
 
-    /// Like [`RoutineTiers::settle`] for a sum or a count, and gives the term of each point. That is 0 if the point is
-    /// filtered or set aside.
+    /// Like [`RoutineTiers::settle`] for a sum or a count, and writes the term of each point to `terms`. A point that is
+    /// filtered or set aside gets 0.
     pub(super) fn terms(
         &self,
         runs: &[PointRun],
@@ -88,7 +88,7 @@ impl RoutineTiers {
         self.overwrite_terms(runs, terms, evaluator)
     }
 
-    /// Like [`RoutineTiers::terms`], but leaves the value of a point without a term as it is.
+    /// Like [`RoutineTiers::terms`], but does not overwrite the entry of a point that has no term.
     pub(super) fn overwrite_terms(
         &self,
         runs: &[PointRun],

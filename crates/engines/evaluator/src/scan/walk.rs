@@ -1,7 +1,7 @@
 //! Enumerates the points at a range of positions, in the order of the statement.
 //!
-//! The walk leaves out the points below a guard that is false, and those of a hull that lie outside the range of their
-//! variable.
+//! The walk skips the points below a false guard. In a hull, it also skips the values that lie outside the variable's
+//! actual range.
 
 use std::ops::RangeInclusive;
 
@@ -33,7 +33,7 @@ impl PointRow {
         self.outer.iter().map(|value| *value..=*value).chain([self.first..=self.last])
     }
 
-    /// Returns how many points of the row precede `point`, at most `u32::MAX`. Returns `None` if the row lacks it.
+    /// Returns how many points of the row precede `point`, at most `u32::MAX`. Returns `None` if it is not in the row.
     pub(super) fn distance_to(&self, point: &[i128]) -> Option<u32> {
         let (value, outer) = point.split_last()?;
         let has_point = self.outer == outer && (self.first..=self.last).contains(value);
@@ -44,7 +44,7 @@ impl PointRow {
         if self.is_doubtful { Untested::GuardsAndFilter } else { Untested::Filter }
     }
 
-    /// Every row lies within no sides.
+    /// Always true if `sides` is empty.
     fn is_within(&self, sides: &[RangeInclusive<i128>]) -> bool {
         self.outer.iter().zip(sides).all(|(value, side)| side.contains(value))
             && sides.last().is_none_or(|side| *side.start() <= self.first && self.last <= *side.end())
@@ -72,10 +72,10 @@ pub(super) struct PointWalk<'s> {
     /// The first position that has points left.
     position: Option<u128>,
     last_position: u128,
-    /// Within a position, its `outer` has the values of the variables that are fixed for the current or next row.
+    /// Within a position, `row.outer` has the variables that are already fixed for the current or next row.
     row: PointRow,
     has_row: bool,
-    /// It is set while the walk is within a position.
+    /// `Some` while the walk is within a position.
     entered: Option<EnteredPosition>,
     /// The variables of `row.outer` that lie outside the box, and then the last variable if its values are listed.
     open: Vec<OpenVariable>,
@@ -83,7 +83,7 @@ pub(super) struct PointWalk<'s> {
     has_paused_within_position: bool,
     /// The total length of the ranges that have been evaluated in this block.
     pub(super) evaluated_values: u64,
-    /// The refusal of a bound, which follows the points that have been taken.
+    /// The refusal of a bound. It ends the block after the points that have been taken.
     pub(super) end: Option<BlockEnd>,
 }
 
@@ -181,7 +181,7 @@ impl<'s> PointWalk<'s> {
         Ok(())
     }
 
-    /// Moves past all positions that have the current values before side `index`, and at most `value` on it.
+    /// Skips ahead until side `index` is past `value`, or an earlier side changes.
     fn pass_over(&mut self, index: usize, value: i128) {
         let mut skipped = value.abs_diff(self.row.outer[index]);
         for (side, value) in self.scan.box_sides.iter().zip(&self.row.outer).skip(index + 1) {
@@ -271,7 +271,7 @@ impl<'s> PointWalk<'s> {
         self.position = next.filter(|next| *next <= self.last_position);
     }
 
-    /// Takes the next points, as far as their rows lie within `sides` and are as doubtful as the first.
+    /// Takes the next points. Stops before a row that lies outside `sides`, or differs from the first in being doubtful.
     pub(super) fn take(
         &mut self,
         shape: BatchShape,
@@ -314,7 +314,7 @@ impl<'s> PointWalk<'s> {
     }
 }
 
-/// Only a false request gives a hull to a variable whose values are listed.
+/// Only a malformed request gives a hull to a variable whose values are listed.
 fn malformed_hull() -> BlockEnd {
     BlockEnd::Refused(Vec::new(), Refusal { kind: RefusalKind::Syntax, message: Words::Malformed.into() })
 }

@@ -1,4 +1,4 @@
-//! Lets the runs of an accelerator go on over the ends of the rows of a box, so that the host has no work for each row.
+//! Lets an accelerator's run continue from one row of a box into the next, so that the host does no work per row.
 
 use std::ops::RangeInclusive;
 
@@ -6,7 +6,7 @@ use expression::Scan;
 
 use crate::routine::PointRun;
 
-/// The sides of a box of several variables, without the first. A *wrapped* run has the points at consecutive positions.
+/// The sides of a box of several variables, without the first. A *wrapped* run covers consecutive positions, across rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrappedRows {
     sides: Vec<RangeInclusive<i128>>,

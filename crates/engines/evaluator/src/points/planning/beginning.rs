@@ -1,6 +1,6 @@
 //! Finds the first point of a search with several variables, so that the box of a far search can begin there.
 //!
-//! No cluster gets past a far range of an inner variable. The variables before it thus keep the values that they have at
+//! No cluster can finish a far range of an inner variable. So the outer variables never advance beyond their values at
 //! the first point, whatever their guards, lists and bounds are.
 
 use std::ops::ControlFlow;
@@ -18,22 +18,22 @@ use crate::{
     points::point::{PointEvaluator, PointSetup},
 };
 
-/// The planner tries at most so many values of all variables together.
+/// The most values that the planner tries, for all variables together.
 const TRIED_VALUES_MAX: u32 = 1 << 14;
-/// The work for a guard, or for the bounds of a range.
+/// The budget for a guard, or for the bounds of a range.
 const VALUE_UNITS: u64 = 1 << 20;
 
 /// The first point that no guard is known to exclude.
 #[derive(Default)]
 pub(super) struct Beginning {
     pub(super) point: Vec<i128>,
-    /// The last inner variable that has more values there than a task may walk through.
+    /// The last inner variable that has more values at this point than a task may walk through.
     pub(super) long_variable: Option<usize>,
     tried_values: u32,
 }
 
 impl Beginning {
-    /// Returns `None` unless `scan` is a search with several variables, whose first point is quickly found.
+    /// Returns `None` unless `scan` is a search with several variables, and its first point is found quickly.
     pub(super) fn of(
         scan: &Scan,
         captured: &[Option<ScanValue>],
@@ -52,7 +52,7 @@ impl Beginning {
         Ok((unless_refused(descent)?.is_some() && beginning.point.len() == variables).then_some(beginning))
     }
 
-    /// Tries the points that begin with `self.point`. Breaks once that is complete, or too many values are tried.
+    /// Tries the points that begin with `self.point`. Breaks at the first complete point, or after too many values.
     fn descend(
         &mut self,
         evaluator: &PointEvaluator<'_>,

@@ -2,7 +2,7 @@
 //!
 //! Carried sums are added up to the end of the range, and each term only once for the whole cluster. That pays if points
 //! near the end read them. Otherwise each task adds up just the terms that its own points read. So the planner tries some
-//! points, for a counted amount of work, to see which sums they read.
+//! points, within a budget of work, to see which sums they read.
 
 use std::ops::{ControlFlow, RangeInclusive};
 
@@ -17,16 +17,16 @@ use crate::{
     points::point::{PointEvaluator, PointSetup, SumsRead, UNREAD_TERM_UNITS_MAX, VariableValues},
 };
 
-/// The work for all points of a probe.
+/// The budget for all points of a probe.
 const PROBE_UNITS: u64 = 1 << 26;
 /// A value of a variable counts as this much work, besides its evaluation.
 const VALUE_UNITS: u64 = 1 << 10;
-/// A point is near the end if at most one in so many terms of the range lies after it.
+/// A point is near the end if it lies in the last `1 / LATER_TERMS_SHARE` of the range's terms.
 const LATER_TERMS_SHARE: i128 = 4;
-/// A range with a far end, or with none, is tried as if it had so many values.
+/// A range with a far end, or with none, is tried as if it had this many values.
 const OPEN_VALUES: i128 = 1 << 20;
-/// A `for` may be false early, so no pass may add up terms ahead of it that cost more than this.
-const EAGER_TERM_UNITS_MAX: u64 = 1 << 20;
+/// A `for` may be false early, so a first pass adds up its terms in advance only if each costs at most this.
+const FIRST_PASS_TERM_UNITS_MAX: u64 = 1 << 20;
 
 /// Returns `scan`, which has no sides, with carried or uncarried sums.
 pub(super) fn with_chosen_sums(
@@ -65,11 +65,11 @@ enum Direction {
     Backward,
 }
 
-/// A search for a point that reads the sums: all of them, or some if all have quick terms.
+/// A search for a point that reads all sums. A point that reads only some counts too, if all sums have quick terms.
 struct Probe {
     direction: Direction,
     units_left: u64,
-    /// The values of the first variables. They are those of the point once it is found.
+    /// The values of the first variables so far, and in the end the point that was found.
     point: Vec<i128>,
 }
 
@@ -86,7 +86,7 @@ impl Prober<'_> {
             _ => false,
         };
         let may_end_before_lead_in = has_long_lead_in && self.reading_point(Direction::Forward)?.is_none();
-        Ok(!may_end_before_lead_in && self.has_quick_terms(&late_point, EAGER_TERM_UNITS_MAX)?)
+        Ok(!may_end_before_lead_in && self.has_quick_terms(&late_point, FIRST_PASS_TERM_UNITS_MAX)?)
     }
 
     /// Returns whether each term that the sums gain at `point` takes at most `units`.
@@ -105,7 +105,7 @@ impl Prober<'_> {
         Ok(is_found.then_some(probe.point))
     }
 
-    /// Tries the points that begin with `probe.point`. A break says whether one has read the sums.
+    /// Tries the points that begin with `probe.point`. `Break` says whether such a point was found.
     fn descend(&self, probe: &mut Probe) -> Result<ControlFlow<bool>, Cancelled> {
         if probe.point.len() == self.scan.header.variables.len() {
             let (read, units) = self.evaluator.sums_read(&probe.point, RANGE_VALUE_WORK_UNITS_MAX)?;

@@ -1,11 +1,12 @@
-//! Evaluates the sides of a requested scan.
+//! Evaluates the *sides* of a requested scan: the ranges that span its box.
 //!
-//! A range whose bounds use no variable of the header is a side. Behind a small box, a long dependent range gets its
-//! *hull* as a side, which holds its values at every position of that box. The variable of carried sums gets a hull that
-//! begins with their first term, so that the cluster shares this *lead-in*. It gets none if one task adds up the lead-in
-//! quickly, or if that is too long for any cluster.
+//! A range whose bounds use no variable of the header is a side. A range that depends on earlier variables may get its
+//! *hull* as a side, which covers its values at every position of the earlier sides. That pays for long rows in a small box.
 //!
-//! The box of a far search may have only the first points. Its request is then open, so that no answer speaks of the rest.
+//! The terms of a carried sum before the first point are its *lead-in*. The first side is extended back over the lead-in,
+//! so that the cluster shares those terms, unless one task adds them up quickly or they are too many for any cluster.
+//!
+//! The box of a far search may hold only the first points. Its request is then *open*: no answer covers the rest.
 
 use std::ops::RangeInclusive;
 
@@ -27,11 +28,11 @@ use crate::{
     points::point::{PointEvaluator, PointSetup, SUM_TERMS_MAX, VariableValues},
 };
 
-/// A larger box is cut finely enough without a hull.
+/// A box with more positions needs no hull to be cut into enough tasks.
 const HULL_POSITIONS_MAX: u128 = 256;
-/// Shorter rows are not worth cutting.
+/// A shorter hull is not worth cutting into tasks.
 const HULL_VALUES_MIN: u128 = 1 << 12;
-/// A box with a hull has at most so many positions for each value that the header reaches.
+/// A box with a hull has at most this many positions per point that the header reaches.
 const HULL_WASTE_MAX: u128 = 64;
 /// The first task adds up a shorter lead-in alone.
 pub(super) const SHARED_LEAD_IN_MIN: u128 = 1 << 24;
@@ -46,13 +47,13 @@ struct BoxPlan {
     hulls: usize,
     is_open: bool,
     lead_in: u128,
-    /// Whether the values of a variable are refused, as they are if they do not fit a point.
+    /// Whether the constants or the values of a variable are refused, for example because a value exceeds 128 bits.
     has_refusal: bool,
-    /// Whether the first point of a search is known, so that a box may leave out the points far behind it.
+    /// Whether the first point of a search is known, so that the box may leave out points far beyond it.
     may_be_shortened: bool,
 }
 
-/// `scan` has no sides, and belongs to `header` and `captured`.
+/// Returns the request for `scan`, which has no sides yet. `header` and `captured` identify the scan within its line.
 pub(super) fn plan(
     scan: Scan,
     header: Option<u32>,
@@ -146,7 +147,7 @@ impl BoxPlan {
         }
     }
 
-    /// `fixed` has the values of the first variables, which have their sides already.
+    /// Adds the sides after those of the first variables, whose values are `fixed`.
     fn add_sides(
         &mut self,
         scan: &Scan,
@@ -213,7 +214,8 @@ impl BoxPlan {
         self.positions().saturating_mul(length(side)) <= positions_max
     }
 
-    /// Returns whether the earlier sides are shortened for `side`. A guard may leave so few rows that tasks can walk them all.
+    /// Returns whether the earlier sides may be shortened to fit `side`. A `for` with a guard keeps them if one task can
+    /// walk `side`, since the guard may leave few enough rows to check them all.
     fn makes_room_for(&self, scan: &Scan, side: &RangeInclusive<i128>) -> bool {
         let has_guard = scan.header.variables.iter().any(|variable| variable.guard.is_some());
         let is_walked =

@@ -12,9 +12,9 @@ use crate::{
     values::fixed::FixedValue,
 };
 
-/// Stands for a running sum on trial. It is not 0 or 1, at which many functions are undefined.
+/// The value that a trial assumes for a running sum. It avoids 0 and 1, at which many functions are undefined.
 const GUESSED_SUM: i128 = 3;
-/// If a point reads some running sums, the others are added up along with them, provided that a term takes at most this.
+/// If a point reads only some running sums, the others are added up too, unless a term takes more work than this.
 pub(crate) const UNREAD_TERM_UNITS_MAX: u64 = 1 << 16;
 /// The cost of exact arithmetic at a point, besides its counted work.
 pub(crate) const EXACT_POINT_UNITS: u64 = 500;
@@ -28,7 +28,7 @@ pub(crate) enum SumsRead {
     /// At least one, but not all.
     Part,
     None,
-    /// It reads none, and ends the scan.
+    /// The point reads none, and ends the scan.
     NoneAtEnd,
 }
 
@@ -37,12 +37,12 @@ pub(crate) enum SumsRead {
 pub(crate) struct PointTrial {
     /// Never a cancellation.
     pub(crate) value: Result<PointValue, EvalStop>,
-    /// With the free work for counting primes, so it may exceed the budget.
+    /// Includes the free work for counting primes, so it may exceed the budget.
     pub(crate) spent_units: u64,
     /// Whether every number was an integer of 128 bits.
     has_only_words: bool,
     pub(crate) coverage: Coverage,
-    /// Those of its last loop.
+    /// The turns of the last outermost loop.
     pub(crate) turns: u64,
 }
 
@@ -66,8 +66,8 @@ impl PointTrial {
 }
 
 impl PointEvaluator<'_> {
-    /// Evaluates a point within `units` of work. The variables of a `with` in `carried` change as the point demands, also
-    /// if its body is then refused. They are removed if they have no value.
+    /// Evaluates a point within `units` of work. Updates the variables of a `with` in `carried`, even if the body is then
+    /// refused. Empties `carried` if their next values are unknown.
     pub(crate) fn trial(
         &self,
         point: &[i128],
@@ -96,7 +96,7 @@ impl PointEvaluator<'_> {
         self.trial_with(Evidence::Ignored, point, carried, units)
     }
 
-    /// Returns the starts of a `with` among the terms of a table, unless they are refused. They may read its key.
+    /// Returns the first values of a `with` in a table's terms, unless they are refused. They may read the table's key.
     pub(crate) fn starts_at(&self, point: &[i128]) -> Result<Option<Vec<Carried>>, Cancelled> {
         let units = self.rules.budget_units(WORK_UNITS_MAX);
         unless_refused(fixed_values(&mut self.evaluator(point, units, Evidence::Ignored), &self.starts))
@@ -158,8 +158,8 @@ impl PointEvaluator<'_> {
         self.value(evaluator, filter)
     }
 
-    /// Returns whether the term that a running sum gains at `point` of its scan takes at most `units`. This is the
-    /// evaluator of the sum's terms.
+    /// Returns whether the term that a running sum gains at `point` takes at most `units`. `self` evaluates the sum's
+    /// terms, while `point` belongs to the scan that reads the sum.
     pub(crate) fn has_quick_term(
         &self,
         sum: &RunningSum,

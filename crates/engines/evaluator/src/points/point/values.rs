@@ -26,15 +26,15 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct VariableCode {
     guard: Option<CodeAddress>,
-    /// The bounds of a range, or else the code that leaves the operands of a list.
+    /// The code for the bounds of a range, or for the operands of a list.
     parts: Vec<CodeAddress>,
-    /// The bounds of a closed range.
+    /// The bounds of a range with an end, if both are quick terms.
     quick_bounds: Option<[QuickTerm; 2]>,
 }
 
 #[derive(Debug)]
 pub(crate) enum VariableValues {
-    /// It may be empty.
+    /// The range may be empty.
     Range(RangeInclusive<i128>),
     Listed(std::vec::IntoIter<i128>),
 }
@@ -52,7 +52,7 @@ impl Iterator for VariableValues {
 }
 
 impl VariableValues {
-    /// Returns the value with `offset` others before it.
+    /// Returns the value at `offset`, counted from 0.
     pub(super) fn at(&self, offset: u64) -> Option<i128> {
         match self {
             Self::Range(values) => {
@@ -94,7 +94,7 @@ impl VariableCode {
 
 impl PointEvaluator<'_> {
     /// Returns the guard of the variable that follows those in `outer`, or `None` if it is unsettled or refused. Such a
-    /// guard counts only at the points below it.
+    /// guard is evaluated again at each point below it, and affects only those points.
     #[inline]
     pub(crate) fn settled_guard(&self, outer: &[i128]) -> Result<Option<bool>, Cancelled> {
         if self.variables.get(outer.len()).is_none_or(|code| code.guard.is_none()) {
@@ -116,7 +116,7 @@ impl PointEvaluator<'_> {
     }
 
     /// Returns the values of the variable that follows those in `outer`. A range without an end ends at 2^127 - 1.
-    /// So does that of a search with a later end, if no plan gets as far.
+    /// A search's range with a larger end is cut there too, if no plan can reach that value.
     #[inline]
     pub(crate) fn next_values(&self, outer: &[i128]) -> Result<VariableValues, EvalStop> {
         let code = self.variables.get(outer.len()).ok_or_else(malformed)?;

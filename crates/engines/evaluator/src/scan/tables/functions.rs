@@ -1,4 +1,4 @@
-//! Computes the pages of a constant, or of a function of one integer. Each page stands by itself.
+//! Computes the pages of a constant, or of a function of one integer. No page depends on another.
 
 use std::{ops::Range, sync::Arc};
 
@@ -23,7 +23,7 @@ const PAGE_UNITS: u64 = 1 << 21;
 const PAGE_ENTRIES_MAX: u64 = 1 << 12;
 /// A page has no further entries once its values take this much memory.
 const PAGE_BYTES_MAX: usize = 1 << 20;
-/// An entry of a function may take this many times the work of the sampled ones, since a point may not read it at all.
+/// An entry of a function gets at most this many times the work of a sampled one, since perhaps no point reads it.
 const ENTRY_COST_RATIO: u64 = 16;
 
 impl MemoPage for Page {
@@ -68,7 +68,7 @@ impl TableComputer<'_> {
         Ok(memo.keep(PagePlace { index: page.indices.start, ..place }, page))
     }
 
-    /// Exact arithmetic has `budget` for each entry. The page has none after one that exceeds it.
+    /// Computes a page. Exact arithmetic has `budget` for each entry, and the entries end at the first that exceeds it.
     fn entries(&self, key: &[i128], indices: Range<u64>, budget: u64) -> Result<Page, Cancelled> {
         let length = u32::try_from(indices.end - indices.start).unwrap_or(u32::MAX);
         let runs = [PointRun { outer: key.to_vec(), first: indices.start.into(), length }];
@@ -95,7 +95,7 @@ impl TableComputer<'_> {
                 Entry { value: Some(FixedValue::Word(value)), coverage, turns }
             };
             values.push(index, &entry.value);
-            // Only exact arithmetic records that the body of the terms is evaluated.
+            // Routines do not record the event that the body is evaluated, so it is dropped for exact entries too.
             coverage.push(index, &Coverage(entry.coverage.0 & !self.stage.evaluator.body_coverage().0));
             turns[offset as usize] = entry.turns.cast_signed();
             bytes += entry.value.as_ref().map_or(0, FixedValue::owned_bytes);

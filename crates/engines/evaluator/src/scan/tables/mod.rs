@@ -1,7 +1,8 @@
 //! Computes the pages of a task's [tables](Table) when points first read them, and keeps them in the worker's memo.
 //!
-//! A point pays little for an entry, whether or not the memo has it. So that a runaway point is still refused soon, a table
-//! has only the entries that the statement can afford. The indices of one bit length form a *level*, and a table has a level
+//! A point is charged little for an entry, whether or not the memo has it. A runaway point must still be refused soon, so
+//! a table has only the entries that the statement can afford.
+//! The indices of one bit length form a *level*, and a table has a level
 //!
 //! - if a fixed sample of its terms shows that all entries up to its end take a few seconds, or
 //! - if it has prefixes that grow about as the variables of the scan do, so that each point adds a few terms.
@@ -33,13 +34,13 @@ use crate::{
     points::point::{PointValue, ROUTINE_SPEEDUP, sampled_offset},
 };
 
-/// A task has at most so many tables. The outermost come first.
+/// A task has at most this many tables. The outermost come first.
 const TABLES_MAX: usize = 64;
-/// The estimated work for the entries up to the end of a level, times the factor of work.
+/// Limits the estimated work for all entries up to the end of a level. The factor of work multiplies it.
 const LEVEL_UNITS_MAX: u64 = 4 * WORK_UNITS_MAX;
-/// A function has no level whose values take more memory, since the memo would keep forgetting them.
+/// A function has no level whose values take more memory, since the memo would keep evicting them.
 const LEVEL_BYTES_MAX: u64 = 8 << 20;
-/// A prefix may have this many terms for each unit of a point's scale.
+/// A prefix needs no sample if its level begins within this many terms per unit of the point's scale.
 const TERMS_PER_SCALE: u64 = 64;
 /// One in this many terms of a level is sampled, up to a limit.
 const SAMPLED_SHARE: u64 = 16;
@@ -70,7 +71,7 @@ pub(super) fn tables_of<'s>(scans: impl IntoIterator<Item = &'s Scan>) -> Vec<Ta
 pub(super) struct TableSources<'a, 's> {
     pub(super) task: &'s ScanTask,
     pub(super) tables: &'s [Table],
-    /// That of the whole scan.
+    /// The evaluator of the whole scan.
     pub(super) evaluator: &'a ComparedEvaluator<'s>,
     pub(super) uses_routines: bool,
 }
@@ -138,16 +139,16 @@ struct TableComputer<'s> {
     stage: Stage<'s>,
     subject: Option<TableSubject<'s>>,
     work: u64,
-    /// The budget for a term that no point may ever read, such as one of a sample. It may be an endless loop.
+    /// The budget for a term that perhaps no point reads, such as a sampled one. Such a term may loop forever.
     quick_budget: u64,
-    /// The names under which the memo has the pages, and the costs of the levels.
+    /// The memo's keys for the pages, and for the costs of the levels.
     pages: Digest,
     levels: Digest,
     cache: Arc<ScanCache>,
     computing: [Mutex<()>; KEY_LOCKS],
 }
 
-/// What the sample of a level shows.
+/// The cost of the level that begins at `first`, as estimated from its sample.
 #[derive(Debug)]
 struct LevelCost {
     first: u64,
@@ -183,7 +184,7 @@ impl TableSource for TableComputer<'_> {
     }
 }
 
-/// `index` is below 2^63.
+/// Returns the indices with the bit length of `index`, which is below 2^63.
 fn level_of(index: u64) -> Range<u64> {
     index.checked_ilog2().map_or(0..1, |bit| 1 << bit..2 << bit)
 }

@@ -30,16 +30,16 @@ use crate::{
 
 const PAGE_ENTRIES_MAX: u64 = 1 << 16;
 const PAGE_BYTES_MAX: usize = 1 << 19;
-/// A page also takes later terms than a point needs: one for so many terms before it, and only for so long.
+/// After n terms, a page prefetches up to `n / PREFETCHED_SHARE` terms that no point needs yet, for a limited time.
 const PREFETCHED_SHARE: u64 = 4;
 const PREFETCHING_TIME: Duration = Duration::from_millis(10);
 /// The table ends where its state takes more memory.
 const STATE_BYTES_MAX: usize = 1 << 17;
-/// The same for the terms of a `count_distinct`.
+/// The table also ends where a `count_distinct` has more distinct terms.
 const DISTINCT_TERMS_MAX: usize = 1 << 17;
 const DISTINCT_TERM_BYTES: usize = 32;
 
-/// A reducer after some values.
+/// The state of a reducer after `count` values of its variable.
 #[derive(Debug, Clone)]
 struct PrefixState {
     reducer: Reducer,
@@ -77,11 +77,11 @@ impl MemoPage for PrefixPage {
 
 /// The terms that routines give for consecutive values.
 struct RoutineTerms {
-    /// The point of the first.
+    /// The point of the first term.
     point: Vec<i128>,
-    /// Balls, if the reducer seeks a real record.
+    /// Integers, or the bits of balls if the reducer seeks a real record.
     terms: Vec<i128>,
-    /// Those of each row. Empty if the terms are no rows, so that each is one turn.
+    /// The turns of each term that is a row of inner values. Empty if every term is a single turn.
     turns: Vec<u64>,
     /// The offsets of the terms that need exact arithmetic, ascending.
     open: Vec<u32>,
@@ -165,8 +165,8 @@ impl TableComputer<'_> {
         Ok(PrefixPage { entries, start: Arc::clone(start), end: Arc::new(state) })
     }
 
-    /// Computes up to `length` further terms, and adds their coverage to `state`. Routines give only the union of that, so
-    /// a term with a new event comes alone.
+    /// Computes up to `length` further terms, and adds their coverage to `state`. Routines report only the coverage of
+    /// a whole run, so the run is shortened until it has no new event or just one term.
     fn routine_terms(
         &self,
         state: &mut PrefixState,
@@ -244,8 +244,8 @@ impl TableComputer<'_> {
         Ok(values)
     }
 
-    /// Returns `None` if the point adds nothing, and ends the table if its term fails. A term that no point needs yet must be
-    /// quick. Otherwise this breaks, and leaves `state` as it is.
+    /// Evaluates a term exactly. Gives `None` if the point adds nothing, and ends the table if a needed term fails. If a
+    /// term is not needed yet and fails within the small budget, this breaks and leaves `state` as it is.
     fn exact_term(
         &self,
         state: &mut PrefixState,
@@ -309,7 +309,7 @@ fn may_be_record(reducer: Reducer, term: Ball, record: Option<Ball>) -> bool {
 }
 
 impl PrefixPage {
-    /// `index` is not before this page.
+    /// Returns the entries that include `index`, if this page determines them. `index` is not before this page.
     fn covering(&self, index: u64) -> Option<Arc<Page>> {
         if self.entries.indices.contains(&index) {
             return Some(Arc::clone(&self.entries));
@@ -332,7 +332,7 @@ impl PrefixState {
         self.has_ended = true;
     }
 
-    /// Adds all terms and returns the entries, if those are short integers. Otherwise it adds none.
+    /// Adds all terms and returns the entries, if all fit 64 bits. Otherwise it adds none.
     fn add_words(&mut self, terms: &[i128]) -> Option<Vec<i64>> {
         fn combined(
             start: i64,
@@ -364,7 +364,7 @@ impl PrefixState {
         Some(words)
     }
 
-    /// Adds the term at `variable`. That of a condition is 1, and the condition of an `all` is negated.
+    /// Adds the term at `variable`. A true condition has the term 1. For an `all`, that is the negated condition.
     fn add(&mut self, term: FixedValue, variable: i128, precision_bits: u32, work: u64) {
         use Reducer as R;
         match (self.reducer, &mut self.value) {
