@@ -50,17 +50,13 @@ fn check_divisor(operator: BinaryOperator, left: &Rational, right: &Rational) ->
     Ok(())
 }
 
-fn is_integer(value: &Rational) -> bool {
-    *value.denom() == 1
-}
-
 fn sum(
     work: &mut WorkBudget<'_>,
     operator: BinaryOperator,
     left: &Rational,
     right: &Rational,
 ) -> Result<Rational, EvalStop> {
-    if is_integer(left) && is_integer(right) {
+    if left.is_integer() && right.is_integer() {
         let size = bits(left).max(bits(right)) + 1;
         check_bits(u128::from(size), || describe_operation(operator, left, right))?;
         work.charge(linear_units(size))?;
@@ -87,7 +83,7 @@ fn product(
 ) -> Result<Rational, EvalStop> {
     let size = bits(left) + bits(right);
     check_bits(u128::from(size), || describe_operation(operator, left, right))?;
-    let is_integer_product = operator == BinaryOperator::Multiply && is_integer(left) && is_integer(right);
+    let is_integer_product = operator == BinaryOperator::Multiply && left.is_integer() && right.is_integer();
     work.charge(
         product_units(size) + if is_integer_product { 0 } else { 2 * gcd_units(bits(left).max(bits(right))) },
     )?;
@@ -108,7 +104,7 @@ fn floor_quotient(
     let size = bits(left) + bits(right);
     check_bits(u128::from(size), || describe_operation(operator, left, right))?;
     work.charge(4 * product_units(size))?;
-    if is_integer(left) && is_integer(right) {
+    if left.is_integer() && right.is_integer() {
         return Ok(left.numer().clone().div_rem_floor(right.numer().clone()).0.into());
     }
     let numerator = Integer::from(left.numer() * right.denom());
@@ -133,7 +129,7 @@ fn power(
         }
         return Ok(Some(Rational::new()));
     }
-    if !is_integer(exponent) {
+    if !exponent.is_integer() {
         if *base < 0 {
             let message = Words::RootOfNegative.of([name()]);
             return Err(refuse(RefusalKind::Undefined, message));
@@ -147,14 +143,14 @@ fn power(
             None => Ok(None),
         };
     }
-    if base.numer().is_one_or_minus_one() && is_integer(base) {
+    if *base.as_abs() == 1 {
         let is_even = exponent.numer().is_even();
         return Ok(Some(if is_even { Rational::from(1) } else { base.clone() }));
     }
     let magnitude = Integer::from(exponent.numer().abs_ref());
     let times = magnitude.to_u64().map_or(u128::from(u64::MAX), u128::from);
     let size = power_bits(base.numer(), times) + power_bits(base.denom(), times);
-    let is_integer_power = is_integer(base) && *exponent > 0;
+    let is_integer_power = base.is_integer() && *exponent > 0;
     check_bits(size, || if is_integer_power { Words::PowerForPowmod.of([name()]) } else { name() })?;
     let (Some(times), Ok(size)) = (magnitude.to_u32(), u64::try_from(size)) else {
         // Only bases 0, 1 and -1 stay within the limit for such an exponent, and they are handled above.
@@ -170,7 +166,7 @@ fn power(
 /// and otherwise a tighter one from the logarithm.
 fn power_bits(base: &Integer, times: u128) -> u128 {
     const PRECISION_BITS: u32 = 128;
-    if base.is_one_or_minus_one() {
+    if *base.as_abs() == 1 {
         return 1;
     }
     let rough = u128::from(integer_bits(base)) * times;
@@ -181,16 +177,6 @@ fn power_bits(base: &Integer, times: u128) -> u128 {
     exact.log2_round(Round::Up);
     let exact = Float::with_val_round(PRECISION_BITS, exact * times, Round::Up).0;
     exact.to_integer().and_then(|exact| exact.to_u128()).map_or(rough, |exact| exact + 1)
-}
-
-trait IntegerExt {
-    fn is_one_or_minus_one(&self) -> bool;
-}
-
-impl IntegerExt for Integer {
-    fn is_one_or_minus_one(&self) -> bool {
-        self.cmp_abs(&Self::from(1)).is_eq()
-    }
 }
 
 /// Returns the `degree`-th root of `value` if it is rational. `value` must be non-negative unless `degree` is
@@ -204,7 +190,7 @@ pub(crate) fn perfect_root(
         return Ok(Some(value.clone()));
     }
     let largest = integer_bits(value.numer()).max(integer_bits(value.denom()));
-    if u64::from(degree) >= largest && !(value.numer().is_one_or_minus_one() && is_integer(value)) {
+    if u64::from(degree) >= largest && *value.as_abs() != 1 {
         // A root of at least 2, raised to `degree`, would have more than `largest` bits.
         return Ok(None);
     }

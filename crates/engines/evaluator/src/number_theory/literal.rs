@@ -1,12 +1,12 @@
 //! Converts numeric literals to rationals.
 
 use expression::Number;
-use job::expressions::{Message, RefusalKind, Words};
+use job::expressions::{Message, Words};
 use rug::{Integer, Rational, ops::Pow};
 use wire::limits::EXACT_BITS_MAX;
 
 use crate::{
-    budget::work::{EvalStop, WorkBudget, check_bits, product_units, refuse},
+    budget::work::{EvalStop, WorkBudget, check_bits, malformed, product_units},
     words::WIDE_BITS_MAX,
 };
 
@@ -18,7 +18,7 @@ pub(crate) fn value(work: &mut WorkBudget<'_>, number: &Number) -> Result<Ration
     let size = number.digits.len() as u128 * 4 + u128::from(number.exponent.unsigned_abs()) * 10 / 3;
     check_bits(size, || Words::Exponent.of([Message::shown(number.exponent)]))?;
     work.charge(4 * product_units(u64::try_from(size).unwrap_or(EXACT_BITS_MAX)))?;
-    convert(&number.digits, number.exponent).ok_or_else(|| refuse(RefusalKind::Syntax, Words::Malformed))
+    convert(&number.digits, number.exponent).ok_or_else(malformed)
 }
 
 /// Converts a short literal without a charge, because that takes about as long as parsing it. Every wide integer is short.
