@@ -189,7 +189,7 @@ fn the_help_on_the_language_looks_words_up_and_its_examples_have_their_answers()
     assert_eq!(help(&["cheese"]).0, Some(2));
 
     let whole = help(&[]).1;
-    let entries = || expression::guide::GROUPS.iter().flat_map(|group| group.entries);
+    let entries = || expression::guide::GROUPS.iter().flat_map(|group| &group.entries);
     assert!(entries().all(|entry| whole.contains(entry.usage)));
     let (tables, others): (Vec<&GuideEntry>, Vec<_>) = entries().partition(|entry| entry.name == "table");
     let asked = run(command("coordinator").args(["ask", "--embedded", "--no-gpu", tables[0].example]));

@@ -1,86 +1,101 @@
-//! Names the stages of the grammar. A text is parsed in the dialect of its answer version, because workers vote on some
-//! errors of parsing, and plans depend on the parsed form.
-
-use crate::{Function, Reducer};
+//! Says what each dialect of the language has. No other module of this crate compares dialects.
+//!
+//! A text is parsed in the dialect of its version of answers, because workers vote on some errors of parsing, and plans
+//! depend on the parsed form. So a dialect chooses both the grammar and the rules for scans. A [`Feature`] names one such
+//! choice. The dialect that brought a function stands in [its row](crate::function).
 
 /// Each dialect accepts all texts of those before it, with the same meaning.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Dialect {
-    /// Answer versions 1 to 3: see [`parse_basic`](crate::parse_basic).
+    /// Versions 1 to 3 of answers: see [`parse_basic`](crate::parse_basic).
     Basic,
-    /// Answer versions 4 to 6 add forms, `find`, several variables and filters.
+    /// Versions 4 to 6.
     Forms,
-    /// Answer version 7 adds ranges over lists and without an end, guards, recurrences, equivalence, and the functions
-    /// for searches.
+    /// Version 7.
     Searches,
-    /// Answer version 8 adds complex numbers, integrals, infinite sums and products, and special functions.
+    /// Version 8.
     Analysis,
-    /// Answer version 9 adds the names that constants have in jobs of digits, such as `lemniscate` and `golden-ratio`,
-    /// and the functions of the [library](crate::library).
+    /// Version 9. Its features have no common subject.
     #[default]
-    JobNames,
+    Ninth,
+}
+
+/// A construct or a rule. It holds the first dialect that has it.
+#[derive(Debug, Clone, Copy)]
+pub struct Feature(Dialect);
+
+impl Feature {
+    /// Forms, `find`, several variables and filters.
+    pub const FORMS: Self = Self(Dialect::Forms);
+
+    /// A variable takes its values from a list, or from `divisors`, `prime_factors` or `digits`.
+    pub(crate) const LISTS: Self = Self(Dialect::Searches);
+    /// The range of a search needs no end.
+    pub(crate) const OPEN_RANGES: Self = Self(Dialect::Searches);
+    /// A filter before a later variable guards the values of that variable.
+    pub(crate) const GUARDS: Self = Self(Dialect::Searches);
+    /// A header may end with `with`.
+    pub(crate) const RECURRENCES: Self = Self(Dialect::Searches);
+    /// `==` and `!=` compare truths.
+    pub(crate) const EQUIVALENCE: Self = Self(Dialect::Searches);
+    /// `%` reaches into its dividend.
+    pub(crate) const REMAINDERS: Self = Self(Dialect::Searches);
+    /// The reducers `first`, `last` and `count_distinct`.
+    pub(crate) const SEARCH_REDUCERS: Self = Self(Dialect::Searches);
+    /// `(-1)^x` is known to be an integer for each integer x.
+    pub(crate) const ALTERNATING_SIGNS: Self = Self(Dialect::Searches);
+    /// A plan cuts a long `first`, `exists` or `all` into tasks.
+    pub(crate) const SHARED_SEARCHES: Self = Self(Dialect::Searches);
+    /// A plan cuts only simple scans from the text. The workers request the others.
+    pub(crate) const REQUESTED_SCANS: Self = Self(Dialect::Searches);
+    /// A scan that may be sieved gets longer tasks.
+    pub const LONG_SIEVED_TASKS: Self = Self(Dialect::Searches);
+
+    /// Complex numbers, integrals, infinite sums and products, and `hypergeometric`.
+    pub(crate) const ANALYSIS: Self = Self(Dialect::Analysis);
+
+    /// Constants also have the names that they have in jobs of digits, such as `golden-ratio`.
+    pub(crate) const JOB_NAMES: Self = Self(Dialect::Ninth);
+    /// The ranges of a search may end anywhere.
+    pub(crate) const FAR_ENDS: Self = Self(Dialect::Ninth);
+    /// `binomial` takes any numbers.
+    pub(crate) const GENERAL_BINOMIALS: Self = Self(Dialect::Ninth);
+    /// The calls of a user's functions are written out.
+    pub(crate) const INLINING: Self = Self(Dialect::Ninth);
+    /// A scan reads recurring values from tables.
+    pub(crate) const TABLES: Self = Self(Dialect::Ninth);
+    /// Routines enclose real terms in doubles.
+    pub(crate) const REAL_TERMS: Self = Self(Dialect::Ninth);
+    /// Kernels compute with fractions.
+    pub(crate) const KERNEL_FRACTIONS: Self = Self(Dialect::Ninth);
 }
 
 impl Dialect {
-    pub(crate) fn has_searches(self) -> bool {
-        self >= Self::Searches
+    #[must_use]
+    pub fn has(self, feature: Feature) -> bool {
+        self.includes(feature.0)
     }
 
-    pub(crate) fn has_analysis(self) -> bool {
-        self >= Self::Analysis
+    /// Returns the first dialect from this one on that has `feature`.
+    #[must_use]
+    pub fn with(self, feature: Feature) -> Self {
+        self.max(feature.0)
     }
 
-    /// Returns whether the ranges of a search may end anywhere.
-    pub(crate) fn has_far_ends(self) -> bool {
-        self >= Self::JobNames
-    }
-
-    pub(crate) fn has_job_names(self) -> bool {
-        self >= Self::JobNames
+    /// Returns whether this dialect has all that `other` has.
+    pub(crate) fn includes(self, other: Self) -> bool {
+        self >= other
     }
 
     /// Returns whether `binomial` takes any numbers, and a hypergeometric series of fractions is exact where it ends.
     #[must_use]
     pub fn has_general_binomials(self) -> bool {
-        self >= Self::JobNames
+        self.has(Feature::GENERAL_BINOMIALS)
     }
 
     /// Returns whether definitions are inlined, and kernels compute with fractions.
     #[must_use]
     pub fn has_general_rewrites(self) -> bool {
-        self >= Self::JobNames
-    }
-
-    /// Returns whether the parser resolves the name of `function`. The basic dialect does so to say that it lacks it.
-    pub(crate) fn resolves_function(self, function: Function) -> bool {
-        use Function as F;
-        if let F::Library(_) = function {
-            return self >= Self::JobNames;
-        }
-        if function.is_of_analysis() {
-            return self.has_analysis();
-        }
-        self.has_searches()
-            || !matches!(
-                function,
-                F::Prime
-                    | F::PreviousPrime
-                    | F::Omega
-                    | F::BigOmega
-                    | F::Valuation
-                    | F::Numerator
-                    | F::Denominator
-                    | F::MultiplicativeOrder
-                    | F::Kronecker
-                    | F::Partitions
-                    | F::Iroot
-                    | F::Ilog
-                    | F::DigitSumBase
-            )
-    }
-
-    /// Like [`Self::resolves_function`], for a reducer.
-    pub(crate) fn resolves_reducer(self, reducer: Reducer) -> bool {
-        self.has_searches() || !matches!(reducer, Reducer::First | Reducer::Last | Reducer::CountDistinct)
+        self.has(Feature::INLINING)
     }
 }

@@ -188,9 +188,8 @@ impl Scan {
 /// Returns whether the step mostly gives a value that is not exact.
 fn is_real(step: &PostfixStep) -> bool {
     match step {
-        _ if step.is_of_analysis() => true,
         PostfixStep::Constant(_) => true,
         PostfixStep::Call(function) => function.is_irrational(),
-        _ => false,
+        _ => step.is_of_analysis(),
     }
 }

@@ -10,8 +10,8 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use crate::{
-    BinaryOperator, Expression, Form, Function, Header, KernelObstacle, LogicFormula, PostfixStep, Scan,
-    Term,
+    BinaryOperator, Expression, Feature, Form, Function, Header, KernelObstacle, LogicFormula, PostfixStep,
+    Scan, Term,
     dividend::has_growth,
     parts::is_always_defined,
     scan::scopes::{body_scope, form_parts, header_parts},
@@ -27,7 +27,7 @@ const STATEMENT_STEPS_MAX: usize = 4096;
 impl Scan {
     /// Leaves the scan as it is if it would lose its kernel, or get another plan.
     pub(crate) fn inline_definitions(&mut self) {
-        if !self.dialect.has_general_rewrites() {
+        if !self.dialect.has(Feature::INLINING) {
             return;
         }
         let mut inlined = self.clone();

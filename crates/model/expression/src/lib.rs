@@ -23,7 +23,7 @@
 //! ```
 //!
 //! [`NamedConstant`], [`Function`] and [`Reducer`] list the names. `is_prime`, `is_square` and `is_power` are true or
-//! false, and `==` and `!=` also compare two truths. [`Dialect`] says what earlier versions of answers lack.
+//! false, and `==` and `!=` also compare two truths. [`Feature`] says what earlier versions of answers lack.
 //!
 //! `^` is right-associative and binds tighter than a preceding minus: `-2^2` is `-4`, `2^-1` is one half,
 //! `2^3^2` is `2^9`. `//` rounds down and `%` has the sign of its right operand. `log(x)` is to base 10.
@@ -47,6 +47,7 @@ mod dividend;
 mod error;
 mod folding;
 mod forecast;
+pub mod function;
 mod grammar;
 pub mod guide;
 mod headers;
@@ -55,7 +56,6 @@ mod history;
 mod inlining;
 mod integers;
 pub mod left_out_ends;
-pub mod library;
 pub mod limits;
 mod parts;
 mod presumption;
@@ -72,10 +72,11 @@ mod value_table;
 pub use self::{
     continuation::{SearchPlace, SearchRest},
     definitions::{CompletedLine, Definitions, is_definition},
-    dialect::Dialect,
+    dialect::{Dialect, Feature},
     dividend::DividendPart,
     error::{ErrorCause, ErrorKind, ParseError},
     forecast::{ExpectedScan, OPEN_SIDE_SPAN, StatementSharing, sharing_of},
+    function::{Function, library},
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
     presumption::AssertedParts,
@@ -86,7 +87,7 @@ pub use self::{
     scan_source::{Captured, ReducerSite, ScanSource},
     statement::{RangeStatement, Statement},
     syntax::{
-        BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, Limit, LimitKind,
+        BinaryOperator, Comparison, Expression, Form, Header, IterationResult, Limit, LimitKind,
         LogicFormula, NamedConstant, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, Term,
         Values, split_last_operand,
     },
@@ -123,7 +124,7 @@ pub fn parse_in(text: &str, dialect: Dialect) -> Result<Statement, ParseError> {
 pub fn needs_later_dialect(text: &str, dialect: Dialect) -> bool {
     let parses =
         |dialect| run_without_hints(text, dialect, NameScope::default(), written_statement).0.is_ok();
-    dialect < Dialect::default()
+    !dialect.includes(Dialect::default())
         && text.len() <= EXPRESSION_BYTES_MAX
         && !parses(dialect)
         && parses(Dialect::default())
@@ -139,7 +140,9 @@ pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseErr
         run_in(text, dialect, NameScope::default(), written_statement)?;
     let scan = match rest {
         Statement::Range(range) => Some(range.scan(dialect)),
-        Statement::Scan(scan) => (!dialect.has_searches() || scan.is_static()).then_some(*scan),
+        Statement::Scan(scan) => {
+            (!dialect.has(Feature::REQUESTED_SCANS) || scan.is_static()).then_some(*scan)
+        }
         Statement::Plain(expression) => PlainStatement {
             text,
             dialect,

@@ -8,7 +8,7 @@
 
 use crate::{
     BinaryOperator, Comparison, Dialect, Expression, Form, Function, Header, IterationResult, LogicFormula,
-    PostfixStep, Reducer, Slot, StatementTree, TreeRoot, Values, split_last_operand,
+    PostfixStep, Reducer, Slot, StatementTree, TreeRoot, Values, function::Gives, split_last_operand,
 };
 
 /// The primality of an integer up to this size is always decided.
@@ -255,7 +255,7 @@ fn of_call(function: Function, arguments: &[KnownNumber]) -> KnownNumber {
         Function::Abs | Function::Min | Function::Max | Function::Gcd | Function::Isqrt => widest,
         Function::Binomial if widest > ANY_INTEGER => KnownNumber::Any,
         _ if function.is_irrational() => KnownNumber::Any,
-        Function::Sigma | Function::Bernoulli => KnownNumber::Fraction,
+        _ if function.row().gives == Gives::Fraction => KnownNumber::Fraction,
         _ => widest.max(ANY_INTEGER),
     }
 }

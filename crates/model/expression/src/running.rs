@@ -7,7 +7,7 @@ use winnow::{
 };
 
 use crate::{
-    Dialect, ErrorKind, ParseError,
+    Dialect, ErrorKind, Feature, ParseError,
     grammar::ExpressionBuilder,
     grammar::scope::NameScope,
     grammar::token::{Parsed, ParserFailure, ParserInput, shortened, skip_space},
@@ -24,7 +24,7 @@ pub(crate) fn run_in<'t, T>(
 ) -> Result<T, ParseError> {
     check_length(text)?;
     let (outcome, state) = run_without_hints(text, dialect, scope, parser);
-    if let Some(span) = state.extension.filter(|_| dialect == Dialect::Basic) {
+    if let Some(span) = state.extension.filter(|_| !dialect.has(Feature::FORMS)) {
         let message = format!("`{}` is not available here", shortened(&text[span.clone()]));
         return Err(ParseError::new(ErrorKind::Syntax, span, message));
     }

@@ -8,7 +8,7 @@
 
 use std::{fmt, sync::Arc};
 
-use crate::library::LibraryFunction;
+use crate::{Dialect, Function};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expression {
@@ -78,12 +78,12 @@ pub enum PostfixStep {
 }
 
 impl PostfixStep {
-    /// Returns whether only [`Dialect::Analysis`](crate::Dialect::Analysis) has the step itself.
+    /// Returns whether the dialects before [`Dialect::Analysis`] lack the step itself.
     #[must_use]
     pub fn is_of_analysis(&self) -> bool {
         match self {
             Self::Constant(constant) => *constant == NamedConstant::ImaginaryUnit,
-            Self::Call(function) => function.is_of_analysis(),
+            Self::Call(function) => !Dialect::Searches.includes(function.row().since),
             Self::Form(form) => matches!(**form, Form::Limit(_) | Form::Hypergeometric { .. }),
             _ => false,
         }
@@ -125,7 +125,7 @@ pub enum Form {
     /// A call of a function that the user has defined. The arguments are numbers, evaluated from the left. `body` sees
     /// the first `captured` variables of the caller, and then the arguments.
     ///
-    /// In [`Dialect::Forms`](crate::Dialect::Forms), a filter that stands before a later variable is such a call,
+    /// In [`Dialect::Forms`], a filter that stands before a later variable is such a call,
     /// without arguments.
     Apply { captured: u32, arguments: Vec<Expression>, body: Arc<Expression> },
     /// `if(condition, then, otherwise)`. Both branches are numbers, or both are boolean.
@@ -267,7 +267,7 @@ pub struct RangeVariable {
     pub name: String,
     pub values: Values,
     /// The filter that stands directly before this variable, and sees the earlier ones. Where it is false, `values` is
-    /// not evaluated. Only [`Dialect::Searches`](crate::Dialect::Searches) has guards.
+    /// not evaluated. Only [`Dialect::Searches`] has guards.
     pub guard: Option<Expression>,
 }
 
@@ -487,346 +487,18 @@ impl BinaryOperator {
     }
 }
 
-/// A function with numeric arguments and a numeric result.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Function {
-    Sqrt,
-    /// `root(x, n)`: the n-th root of x.
-    Root,
-    Exp,
-    Ln,
-    /// `log(x)`: logarithm to base 10.
-    Log10,
-    /// `log(x, b)`: logarithm to base b.
-    LogBase,
-    Sin,
-    Cos,
-    Tan,
-    Asin,
-    Acos,
-    Atan,
-    Sinh,
-    Cosh,
-    Tanh,
-    Abs,
-    Floor,
-    Ceil,
-    /// Takes two arguments. `gcd(a, b, c)` becomes two calls.
-    Gcd,
-    /// Takes two arguments. `lcm(a, b, c)` becomes two calls.
-    Lcm,
-    /// `factorial(n)` and `n!`.
-    Factorial,
-    /// `binomial(n, k)`.
-    Binomial,
-    /// `powmod(a, b, m)`: a to the power b modulo m.
-    PowMod,
-    /// The n-th Fibonacci number.
-    Fib,
-    /// The Riemann zeta function.
-    Zeta,
-    Totient,
-    /// `sigma(n, k)`: the sum of the k-th powers of the divisors. `sigma(n)` becomes `sigma(n, 1)`.
-    Sigma,
-    DivisorCount,
-    Moebius,
-    /// The smallest prime above the argument.
-    NextPrime,
-    /// The number of primes up to and including the argument.
-    PrimePi,
-    Isqrt,
-    /// `jacobi(a, n)`, for odd positive n.
-    Jacobi,
-    /// The sum of the decimal digits of the magnitude.
-    DigitSum,
-    /// `bernoulli(1)` is -1/2.
-    Bernoulli,
-    /// The nearest integer. A half rounds up, so it is `floor(x + 1/2)`.
-    Round,
-    /// Takes two arguments. `min(a, b, c)` becomes two calls.
-    Min,
-    /// Takes two arguments. `max(a, b, c)` becomes two calls.
-    Max,
-    /// Like `BitOr` and `BitXor`, takes two arguments, and negative ones in two's complement.
-    BitAnd,
-    BitOr,
-    BitXor,
-    Gamma,
-    Erf,
-    Digamma,
-    /// The logarithmic integral.
-    Li,
-    /// `agm(a, b)`: the arithmetic-geometric mean.
-    Agm,
-    /// `prime(n)`: the n-th prime. The first is 2.
-    Prime,
-    /// The largest prime below the argument.
-    PreviousPrime,
-    /// The number of distinct prime factors.
-    Omega,
-    /// The number of prime factors, each as often as it divides.
-    BigOmega,
-    /// `valuation(x, p)`: how often p divides the numerator of x, less how often it divides the denominator.
-    Valuation,
-    /// It has the sign of the fraction.
-    Numerator,
-    Denominator,
-    /// `multiplicative_order(a, m)`: the least positive k for which a^k is 1 modulo m.
-    MultiplicativeOrder,
-    /// `kronecker(a, n)`, for all integers.
-    Kronecker,
-    /// The number of partitions.
-    Partitions,
-    /// `iroot(n, k)`: the k-th root, rounded down.
-    Iroot,
-    /// `ilog(n, base)`: the logarithm, rounded down.
-    Ilog,
-    /// `digit_sum(n, base)`.
-    DigitSumBase,
-    /// The real part.
-    Re,
-    /// The imaginary part, which is real.
-    Im,
-    /// The complex conjugate.
-    Conj,
-    Asinh,
-    /// `zeta(s, a)`.
-    HurwitzZeta,
-    /// `elliptic_k(m)`: the complete elliptic integral of the first kind, with m = k².
-    EllipticK,
-    /// `elliptic_e(m)`: the complete elliptic integral of the second kind, with m = k².
-    EllipticE,
-    /// `carlson_rf(x, y, z)`.
-    CarlsonRf,
-    /// `carlson_rd(x, y, z)`.
-    CarlsonRd,
-    /// `carlson_rj(x, y, z, p)`.
-    CarlsonRj,
-    /// `jacobi_theta(j, z, tau)`. For j = 3 it sums exp(πi n² tau + 2πi n z).
-    JacobiTheta,
-    /// `dedekind_eta(tau)`.
-    DedekindEta,
-    /// `bessel_j(order, x)`.
-    BesselJ,
-    Library(LibraryFunction),
-}
-
 impl Function {
-    pub const ALL: [Self; Self::BUILT_IN.len() + LibraryFunction::COUNT] = {
-        let mut all = [Self::Sqrt; Self::BUILT_IN.len() + LibraryFunction::COUNT];
-        let (built_in, library) = all.split_at_mut(Self::BUILT_IN.len());
-        built_in.copy_from_slice(&Self::BUILT_IN);
-        let mut row = 0;
-        while (row as usize) < library.len() {
-            library[row as usize] = Self::Library(LibraryFunction(row));
-            row += 1;
-        }
-        all
-    };
-
-    const BUILT_IN: [Self; 72] = [
-        Self::Sqrt,
-        Self::Root,
-        Self::Exp,
-        Self::Ln,
-        Self::Log10,
-        Self::LogBase,
-        Self::Sin,
-        Self::Cos,
-        Self::Tan,
-        Self::Asin,
-        Self::Acos,
-        Self::Atan,
-        Self::Sinh,
-        Self::Cosh,
-        Self::Tanh,
-        Self::Abs,
-        Self::Floor,
-        Self::Ceil,
-        Self::Gcd,
-        Self::Lcm,
-        Self::Factorial,
-        Self::Binomial,
-        Self::PowMod,
-        Self::Fib,
-        Self::Zeta,
-        Self::Totient,
-        Self::Sigma,
-        Self::DivisorCount,
-        Self::Moebius,
-        Self::NextPrime,
-        Self::PrimePi,
-        Self::Isqrt,
-        Self::Jacobi,
-        Self::DigitSum,
-        Self::Bernoulli,
-        Self::Round,
-        Self::Min,
-        Self::Max,
-        Self::BitAnd,
-        Self::BitOr,
-        Self::BitXor,
-        Self::Gamma,
-        Self::Erf,
-        Self::Digamma,
-        Self::Li,
-        Self::Agm,
-        Self::Prime,
-        Self::PreviousPrime,
-        Self::Omega,
-        Self::BigOmega,
-        Self::Valuation,
-        Self::Numerator,
-        Self::Denominator,
-        Self::MultiplicativeOrder,
-        Self::Kronecker,
-        Self::Partitions,
-        Self::Iroot,
-        Self::Ilog,
-        Self::DigitSumBase,
-        Self::Re,
-        Self::Im,
-        Self::Conj,
-        Self::Asinh,
-        Self::HurwitzZeta,
-        Self::EllipticK,
-        Self::EllipticE,
-        Self::CarlsonRf,
-        Self::CarlsonRd,
-        Self::CarlsonRj,
-        Self::JacobiTheta,
-        Self::DedekindEta,
-        Self::BesselJ,
-    ];
-
-    /// Returns whether the dialects before [`Dialect::Analysis`](crate::Dialect::Analysis) lack the function.
-    #[must_use]
-    pub fn is_of_analysis(self) -> bool {
-        matches!(
-            self,
-            Self::Re
-                | Self::Im
-                | Self::Conj
-                | Self::Asinh
-                | Self::HurwitzZeta
-                | Self::EllipticK
-                | Self::EllipticE
-                | Self::CarlsonRf
-                | Self::CarlsonRd
-                | Self::CarlsonRj
-                | Self::JacobiTheta
-                | Self::DedekindEta
-                | Self::BesselJ
-                | Self::Library(_)
-        )
-    }
-
-    #[must_use]
-    pub fn arity(self) -> usize {
-        match self {
-            Self::Library(function) => function.row().arity,
-            Self::CarlsonRj => 4,
-            Self::PowMod | Self::CarlsonRf | Self::CarlsonRd | Self::JacobiTheta => 3,
-            Self::Root
-            | Self::LogBase
-            | Self::Gcd
-            | Self::Lcm
-            | Self::Binomial
-            | Self::Sigma
-            | Self::Jacobi
-            | Self::Min
-            | Self::Max
-            | Self::BitAnd
-            | Self::BitOr
-            | Self::BitXor
-            | Self::Agm
-            | Self::Valuation
-            | Self::MultiplicativeOrder
-            | Self::Kronecker
-            | Self::Iroot
-            | Self::Ilog
-            | Self::DigitSumBase
-            | Self::HurwitzZeta
-            | Self::BesselJ => 2,
-            _ => 1,
-        }
-    }
-
     /// Returns the name used in expressions.
     #[must_use]
+    #[inline]
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Sqrt => "sqrt",
-            Self::Root => "root",
-            Self::Exp => "exp",
-            Self::Ln => "ln",
-            Self::Log10 | Self::LogBase => "log",
-            Self::Sin => "sin",
-            Self::Cos => "cos",
-            Self::Tan => "tan",
-            Self::Asin => "asin",
-            Self::Acos => "acos",
-            Self::Atan => "atan",
-            Self::Sinh => "sinh",
-            Self::Cosh => "cosh",
-            Self::Tanh => "tanh",
-            Self::Abs => "abs",
-            Self::Floor => "floor",
-            Self::Ceil => "ceil",
-            Self::Gcd => "gcd",
-            Self::Lcm => "lcm",
-            Self::Factorial => "factorial",
-            Self::Binomial => "binomial",
-            Self::PowMod => "powmod",
-            Self::Fib => "fib",
-            Self::Zeta | Self::HurwitzZeta => "zeta",
-            Self::Totient => "totient",
-            Self::Sigma => "sigma",
-            Self::DivisorCount => "divisor_count",
-            Self::Moebius => "moebius",
-            Self::NextPrime => "next_prime",
-            Self::PrimePi => "prime_pi",
-            Self::Isqrt => "isqrt",
-            Self::Jacobi => "jacobi",
-            Self::DigitSum | Self::DigitSumBase => "digit_sum",
-            Self::Bernoulli => "bernoulli",
-            Self::Round => "round",
-            Self::Min => "min",
-            Self::Max => "max",
-            Self::BitAnd => "bit_and",
-            Self::BitOr => "bit_or",
-            Self::BitXor => "bit_xor",
-            Self::Gamma => "gamma",
-            Self::Erf => "erf",
-            Self::Digamma => "digamma",
-            Self::Li => "li",
-            Self::Agm => "agm",
-            Self::Prime => "prime",
-            Self::PreviousPrime => "previous_prime",
-            Self::Omega => "omega",
-            Self::BigOmega => "big_omega",
-            Self::Valuation => "valuation",
-            Self::Numerator => "numerator",
-            Self::Denominator => "denominator",
-            Self::MultiplicativeOrder => "multiplicative_order",
-            Self::Kronecker => "kronecker",
-            Self::Partitions => "partitions",
-            Self::Iroot => "iroot",
-            Self::Ilog => "ilog",
-            Self::Re => "re",
-            Self::Im => "im",
-            Self::Conj => "conj",
-            Self::Asinh => "asinh",
-            Self::EllipticK => "elliptic_k",
-            Self::EllipticE => "elliptic_e",
-            Self::CarlsonRf => "carlson_rf",
-            Self::CarlsonRd => "carlson_rd",
-            Self::CarlsonRj => "carlson_rj",
-            Self::JacobiTheta => "jacobi_theta",
-            Self::DedekindEta => "dedekind_eta",
-            Self::BesselJ => "bessel_j",
-            Self::Library(function) => function.row().name,
-        }
+        self.row().name
+    }
+
+    #[must_use]
+    #[inline]
+    pub fn arity(self) -> usize {
+        self.row().arity
     }
 }
 

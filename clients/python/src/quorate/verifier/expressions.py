@@ -62,7 +62,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
     has_scans = answers >= [_SCANS_SINCE]
     _check_keys(table, _KEYS_MAX | _SCAN_KEYS_MAX if has_scans else _KEYS_MAX)
     version = answers[0] if answers else 1
-    dialect = Dialect(min(version, Dialect.JOB_NAMES)) if version >= Dialect.SEARCHES else Dialect.FORMS
+    dialect = Dialect(min(version, Dialect.NINTH)) if version >= Dialect.SEARCHES else Dialect.FORMS
     agree_digits = table.get("agree_digits", 100)
     keys = Keys(agree_digits, table.get("work", 1), table.get("hits", 100), table.get("tasks"), dialect, version)
     definitions = Definitions(_FILE_BYTES_MAX if "file" in table else _JOB_BYTES_MAX, dialect)

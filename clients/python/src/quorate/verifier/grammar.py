@@ -82,7 +82,7 @@ class Dialect(IntEnum):
     FORMS = 4
     SEARCHES = 7
     ANALYSIS = 8
-    JOB_NAMES = 9
+    NINTH = 9
 
 
 class Unanswerable(Exception):
@@ -203,10 +203,10 @@ class Parser:
         self._is_basic = dialect == Dialect.BASIC
         self._has_searches = dialect >= Dialect.SEARCHES
         self._has_analysis = dialect >= Dialect.ANALYSIS
-        self._has_general_binomials = dialect >= Dialect.JOB_NAMES
-        self._job_names = _JOB_NAMES if dialect >= Dialect.JOB_NAMES else ()
+        self._has_general_binomials = dialect >= Dialect.NINTH
+        self._job_names = _JOB_NAMES if dialect >= Dialect.NINTH else ()
         self._calls = _ANALYSIS_CALLS if self._has_analysis else _SEARCH_CALLS if self._has_searches else _CALLS
-        if dialect >= Dialect.JOB_NAMES:
+        if dialect >= Dialect.NINTH:
             self._calls = _LIBRARY_CALLS
         self._reached: list[str] = []
         """The names of the reducers so far. Those of a function count where it is called."""

@@ -71,7 +71,7 @@ def scan_of(text: str, dialect: Dialect) -> Scan | None:
     known: list[Folded] = []
     for constant in head.constants:
         known.append(fold(constant, known))
-    has_far_ends = dialect >= Dialect.JOB_NAMES
+    has_far_ends = dialect >= Dialect.NINTH
     check_bounds(head.header, known, has_far_ends=has_far_ends)
     body = parser.body(head)
     has_searches = dialect >= Dialect.SEARCHES

@@ -6,7 +6,7 @@ use winnow::stream::Location;
 
 use super::token::{expected_because, fail_because, require_because};
 use crate::{
-    Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Term,
+    Expression, Feature, Form, Header, LogicFormula, PostfixStep, RangeVariable, Term,
     error::ErrorCause,
     grammar::{
         boolean_part, distinct_name, enter, index, leave,
@@ -38,7 +38,7 @@ pub(crate) fn header(input: &mut ParserInput<'_>, may_stop_early: bool) -> Parse
     let mut variables = Vec::new();
     let mut spans = Vec::new();
     let mut filters: Vec<HeaderFilter> = Vec::new();
-    let has_searches = input.state.dialect.has_searches();
+    let dialect = input.state.dialect;
     loop {
         let name = distinct_name(input, mark)?;
         if !at_keyword(input, "in") {
@@ -46,7 +46,7 @@ pub(crate) fn header(input: &mut ParserInput<'_>, may_stop_early: bool) -> Parse
         }
         take_token(input, "in".len());
         let (values, bounds) = values(input, may_stop_early && variables.is_empty())?;
-        let guard = filters.pop_if(|_| has_searches).map(|filter| filter.condition);
+        let guard = filters.pop_if(|_| dialect.has(Feature::GUARDS)).map(|filter| filter.condition);
         variables.push(RangeVariable { name: name.to_owned(), values, guard });
         spans.push(bounds);
         input.state.scope.bind_variable(name);
@@ -59,8 +59,8 @@ pub(crate) fn header(input: &mut ParserInput<'_>, may_stop_early: bool) -> Parse
         next_variable(input, variables.len())?;
     }
     let filter = conjunction(filters, input.state.scope.mark().variables);
-    let recurrence =
-        if has_searches && at_keyword(input, "with") { Some(recurrence(input, mark)?) } else { None };
+    let has_recurrence = dialect.has(Feature::RECURRENCES) && at_keyword(input, "with");
+    let recurrence = if has_recurrence { Some(recurrence(input, mark)?) } else { None };
     colon(input)?;
     Ok(LocatedHeader { header: Header { variables, filter, recurrence }, spans })
 }

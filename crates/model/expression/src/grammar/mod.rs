@@ -33,8 +33,8 @@ use self::{
     },
 };
 use super::{
-    Dialect, ErrorKind, Expression, IterationResult, LimitKind, LogicFormula, NamedConstant, PostfixStep,
-    Reducer, Slot, Term,
+    Dialect, ErrorKind, Expression, Feature, IterationResult, LimitKind, LogicFormula, NamedConstant,
+    PostfixStep, Reducer, Slot, Term,
 };
 use crate::{
     error::ErrorCause,
@@ -310,7 +310,7 @@ fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
         return form::let_form(input, start);
     }
     if meaning.is_none()
-        && input.state.dialect.has_job_names()
+        && input.state.dialect.has(Feature::JOB_NAMES)
         && let Some(constant) = job_names::constant(input, start)
     {
         return Ok(constant);
@@ -324,12 +324,12 @@ fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
             Ok(push_value(input, PostfixStep::Variable(slot), start))
         }
         Some(NameMeaning::Function(function)) => form::apply(input, name, function, start),
-        None if input.state.dialect.has_analysis() => built_in_with_analysis(input, name, start),
+        None if input.state.dialect.has(Feature::ANALYSIS) => built_in_with_analysis(input, name, start),
         None => built_in(input, name, start),
     }
 }
 
-/// Like [`built_in`], with the forms that [`Dialect::Analysis`] adds.
+/// Like [`built_in`], with the forms of [`Feature::ANALYSIS`].
 fn built_in_with_analysis(input: &mut ParserInput<'_>, name: &str, start: usize) -> Parsed<PrattOperand> {
     match name {
         "i" => {
@@ -340,7 +340,6 @@ fn built_in_with_analysis(input: &mut ParserInput<'_>, name: &str, start: usize)
         "sum" if analysis::has_missing_bound(input) => analysis::limit(input, LimitKind::Sum, start),
         "product" if analysis::has_missing_bound(input) => analysis::limit(input, LimitKind::Product, start),
         analysis::HYPERGEOMETRIC => analysis::hypergeometric(input, start),
-        "zeta" => call(input, &Callee::EITHER_ZETA, start),
         _ => built_in(input, name, start),
     }
 }
@@ -350,13 +349,15 @@ fn built_in(input: &mut ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
     if let Some(constant) = NamedConstant::RESERVED.into_iter().find(|constant| constant.name() == name) {
         return Ok(push_value(input, PostfixStep::Constant(constant), start));
     }
-    if let Some(callee) = Callee::basic(name) {
-        return call(input, &callee, start);
-    }
     let dialect = input.state.dialect;
-    let callee = Callee::extended(name, dialect);
-    let reducer =
-        Reducer::ALL.into_iter().find(|reducer| reducer.name() == name && dialect.resolves_reducer(*reducer));
+    let callee = Callee::resolve(name, dialect);
+    if let Some(callee) = callee.as_ref().filter(|callee| callee.is_basic()) {
+        return call(input, callee, start);
+    }
+    let reducer = Reducer::ALL.into_iter().find(|reducer| reducer.name() == name).filter(|reducer| {
+        dialect.has(Feature::SEARCH_REDUCERS)
+            || !matches!(reducer, Reducer::First | Reducer::Last | Reducer::CountDistinct)
+    });
     let iteration = IterationResult::ALL.into_iter().find(|result| result.name() == name);
     if callee.is_some() || reducer.is_some() || iteration.is_some() || name == "if" {
         input.state.note_extension(start, name.len());
@@ -380,7 +381,7 @@ fn unknown_name(input: &ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
         "`find` may only stand at the start; within a statement write `exists(n in 1..=9: …)`".to_owned()
     } else if name == TABLE && is_range_call(input) {
         return fail_because(ErrorCause::Explained, start..start + name.len(), WHOLE_QUESTION.to_owned());
-    } else if input.state.dialect.has_searches() && values::LIST_WORDS.contains(&name) {
+    } else if input.state.dialect.has(Feature::LISTS) && values::LIST_WORDS.contains(&name) {
         let message =
             format!("`{name}` is no value, and may only follow `in`, as in `sum(d in {name}(12): d)`");
         return fail_because(ErrorCause::Explained, start..start + name.len(), message);
@@ -436,5 +437,5 @@ pub(super) fn check_variable(name: &str, span: Range<usize>) -> Parsed<()> {
 fn is_reserved(name: &str) -> bool {
     ["and", "or", "not", "for", "in"].contains(&name)
         || NamedConstant::RESERVED.iter().any(|constant| constant.name() == name)
-        || Callee::basic(name).is_some()
+        || Callee::resolve(name, Dialect::Basic).is_some_and(|callee| callee.is_basic())
 }

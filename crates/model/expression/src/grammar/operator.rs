@@ -6,7 +6,7 @@
 use winnow::combinator::{Infix, Postfix, Prefix};
 
 use crate::{
-    BinaryOperator, Comparison, ErrorKind, Function, LogicFormula, PostfixStep, Term,
+    BinaryOperator, Comparison, ErrorKind, Feature, Function, LogicFormula, PostfixStep, Term,
     grammar::token::{
         Parsed, ParserFailure, ParserInput, at_keyword, expected, fail, no_match, rest, take_token,
     },
@@ -170,7 +170,7 @@ fn compare(
     left: &PrattOperand,
     right: &PrattOperand,
 ) -> Parsed<PrattOperand> {
-    if input.state.dialect.has_searches()
+    if input.state.dialect.has(Feature::EQUIVALENCE)
         && matches!(operator, Comparison::Equal | Comparison::NotEqual)
         && matches!((left.kind, right.kind), (OperandKind::Boolean { .. }, OperandKind::Boolean { .. }))
     {

@@ -4,8 +4,8 @@
 //! them. A `%` stays a plain step where they would nest too deeply.
 
 use crate::{
-    BinaryOperator, Expression, Form, PostfixStep, Term, dividend::has_growth, grammar::ExpressionBuilder,
-    limits::REMAINDER_DEPTH_MAX,
+    BinaryOperator, Expression, Feature, Form, PostfixStep, Term, dividend::has_growth,
+    grammar::ExpressionBuilder, limits::REMAINDER_DEPTH_MAX,
 };
 
 /// How deeply remainders nest in the text so far, also through calls.
@@ -36,7 +36,7 @@ pub(crate) fn emit(state: &mut ExpressionBuilder<'_>, dividend: Term, start: usi
     let first = dividend.first as usize;
     let end = dividend.end as usize;
     let mut step = PostfixStep::Binary(BinaryOperator::Modulo);
-    if state.dialect.has_searches() && has_growth(&state.steps[first..end]) {
+    if state.dialect.has(Feature::REMAINDERS) && has_growth(&state.steps[first..end]) {
         let mut depth = state.remainders.take_since(start);
         if depth < REMAINDER_DEPTH_MAX {
             let divisor = Expression { steps: state.steps.split_off(end), formulas: Vec::new() };

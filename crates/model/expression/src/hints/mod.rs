@@ -19,7 +19,7 @@ pub use names::{did_you_mean, nearest};
 pub use numbers::parse_foreign_integer;
 pub use values::toml_line;
 
-use super::{Dialect, ErrorKind, ParseError, grammar::token::shortened};
+use super::{Dialect, ErrorKind, Feature, ParseError, grammar::token::shortened};
 
 /// The maximum length of a remedy. Every fixed remedy in the catalogue fits, and a longer one is truncated.
 const REMEDY_BYTES_MAX: usize = 200;
@@ -55,7 +55,8 @@ pub(super) fn add_hint(text: &str, dialect: Dialect, bound: &[&str], error: Pars
     if precision::is_requested(text, bound, &error) {
         return ParseError { message: format!("{}; {}", error.message, precision::REMEDY), ..error };
     }
-    let of_analysis = analysis::name_remedy(text, bound, &error).filter(|_| dialect.has_analysis());
+    let has_analysis = dialect.has(Feature::ANALYSIS);
+    let of_analysis = analysis::name_remedy(text, bound, &error).filter(|_| has_analysis);
     if let Some(remedy) = of_analysis.or_else(|| names::name_remedy(text, bound, &error)) {
         return ParseError { message: format!("{}; {}", error.message, bounded(remedy)), ..error };
     }
@@ -65,7 +66,7 @@ pub(super) fn add_hint(text: &str, dialect: Dialect, bound: &[&str], error: Pars
     let offset = error.span.start;
     let others = || {
         analysis::hint(text, bound, offset)
-            .filter(|_| dialect.has_analysis())
+            .filter(|_| has_analysis)
             .or_else(|| names::hint(text, bound, offset))
             .or_else(|| symbols::hint(text, offset))
     };

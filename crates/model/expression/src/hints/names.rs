@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::{
     super::{
-        Function, IterationResult, LimitKind, NamedConstant, ParseError, Reducer,
+        IterationResult, LimitKind, NamedConstant, ParseError, Reducer, function,
         grammar::{analysis::HYPERGEOMETRIC, token::shortened, values::LIST_WORDS},
     },
     CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, analysis, grouping_advice, is_after_operand, is_header, word_at,
@@ -308,8 +308,8 @@ fn listed(words: &[&str]) -> String {
 
 /// Returns the names of all functions, forms and constants, and the user's own names.
 fn known_names<'n>(bound: &[&'n str]) -> Vec<&'n str> {
-    let mut names: Vec<&str> = Function::ALL.map(Function::name).into();
-    names.extend(["is_prime", "is_square", "is_power", LimitKind::Integral.name(), HYPERGEOMETRIC]);
+    let mut names: Vec<&str> = function::rows().map(|row| row.name).collect();
+    names.extend([LimitKind::Integral.name(), HYPERGEOMETRIC]);
     names.extend(LIST_WORDS);
     names.extend(Reducer::ALL.map(Reducer::name));
     names.extend(IterationResult::ALL.map(IterationResult::name));

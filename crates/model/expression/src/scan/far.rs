@@ -2,7 +2,7 @@
 //! this rule, so it must never change.
 
 use super::{Goal, Scan};
-use crate::Values;
+use crate::{Feature, Values};
 
 /// So many positions fit 200 tasks of the greatest length, which are quickly dropped if the search ends early.
 const NEAR_POSITIONS_MAX: u128 = 200 << 40;
@@ -13,7 +13,7 @@ impl Scan {
     /// Returns whether this is a search that is far if it has so many positions.
     #[must_use]
     pub fn is_far_with(&self, positions: u128) -> bool {
-        self.dialect.has_far_ends()
+        self.dialect.has(Feature::FAR_ENDS)
             && match self.goal {
                 Goal::Holds => positions > NEAR_POSITIONS_MAX,
                 Goal::Find => positions > COUNTED_POSITIONS_MAX,

@@ -1,12 +1,13 @@
 //! Decides from its form alone whether an expression is an integer wherever it has a value.
 //!
 //! A quotient `/` never is. A power is if its base is an integer and its exponent is natural, so the rule also tracks
-//! which values cannot be negative. In [`Dialect::Searches`], `(-1)^x` is an integer for each integer x.
+//! which values cannot be negative. `(-1)^x` is an integer for each integer x.
 
 use crate::{
-    BinaryOperator, Dialect, Expression, Form, Function, Header, IterationResult, PostfixStep, Reducer, Slot,
-    Values,
+    BinaryOperator, Dialect, Expression, Feature, Form, Function, Header, IterationResult, PostfixStep,
+    Reducer, Slot, Values,
     folding::{Folded, fold_constants},
+    function::Gives,
     split_last_operand,
 };
 
@@ -92,12 +93,13 @@ impl SlotSets {
                 (PostfixStep::Variable(Slot(slot)), _) => {
                     self.0.get(*slot as usize).copied().unwrap_or(NumberSet::Reals)
                 }
-                (PostfixStep::Call(Function::Binomial), [n, k]) if self.1.has_general_binomials() => {
+                (PostfixStep::Call(Function::Binomial), [n, k]) if self.1.has(Feature::GENERAL_BINOMIALS) => {
                     NumberSet::Integers.max(*n).max(*k)
                 }
                 (PostfixStep::Negate, [operand]) => NumberSet::Integers.max(*operand),
                 (PostfixStep::Binary(BinaryOperator::Power), [_, NumberSet::Integers])
-                    if self.1.has_searches() && has_base_minus_one(&expression.steps()[..index]) =>
+                    if self.1.has(Feature::ALTERNATING_SIGNS)
+                        && has_base_minus_one(&expression.steps()[..index]) =>
                 {
                     NumberSet::Integers
                 }
@@ -165,45 +167,13 @@ fn of_binary(operator: BinaryOperator, left: NumberSet, right: NumberSet) -> Num
 }
 
 fn of_call(function: Function, arguments: &[NumberSet]) -> NumberSet {
-    use Function as F;
     let widest = arguments.iter().copied().max().unwrap_or(NumberSet::Reals);
-    match function {
-        F::Gcd
-        | F::Lcm
-        | F::Factorial
-        | F::PowMod
-        | F::Totient
-        | F::DivisorCount
-        | F::NextPrime
-        | F::PrimePi
-        | F::Isqrt
-        | F::DigitSum
-        | F::Prime
-        | F::PreviousPrime
-        | F::Omega
-        | F::BigOmega
-        | F::Denominator
-        | F::MultiplicativeOrder
-        | F::Partitions
-        | F::DigitSumBase => NumberSet::Naturals,
-        F::Sigma if arguments.last() == Some(&NumberSet::Naturals) => NumberSet::Naturals,
-        F::Abs if widest != NumberSet::Reals => NumberSet::Naturals,
-        F::Floor
-        | F::Ceil
-        | F::Round
-        | F::Binomial
-        | F::Fib
-        | F::Moebius
-        | F::Jacobi
-        | F::BitAnd
-        | F::BitOr
-        | F::BitXor
-        | F::Valuation
-        | F::Numerator
-        | F::Kronecker
-        | F::Iroot
-        | F::Ilog => NumberSet::Integers,
-        F::Min | F::Max => widest,
-        _ => NumberSet::Reals,
+    match (function, function.row().gives) {
+        (Function::Sigma, _) if arguments.last() == Some(&NumberSet::Naturals) => NumberSet::Naturals,
+        (Function::Abs, _) if widest != NumberSet::Reals => NumberSet::Naturals,
+        (_, Gives::Natural) => NumberSet::Naturals,
+        (_, Gives::Integer) => NumberSet::Integers,
+        (_, Gives::Argument) => widest,
+        (_, Gives::Fraction | Gives::Real | Gives::Truth) => NumberSet::Reals,
     }
 }

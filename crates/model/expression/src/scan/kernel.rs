@@ -11,8 +11,9 @@ use super::{
     integral::{NumberSet, SlotSets},
 };
 use crate::{
-    BinaryOperator, DividendPart, Expression, Form, Function, Header, LimitKind, LogicFormula, Number,
-    PostfixStep, RangeVariable, Reducer, Values, folding::fold_constants, grammar::analysis::HYPERGEOMETRIC,
+    BinaryOperator, DividendPart, Expression, Feature, Form, Function, Header, LimitKind, LogicFormula,
+    Number, PostfixStep, RangeVariable, Reducer, Values, folding::fold_constants,
+    grammar::analysis::HYPERGEOMETRIC,
 };
 
 /// The most steps of the filter and the body together, with their calls written out.
@@ -77,7 +78,7 @@ impl Scan {
     pub fn kernel_obstacle(&self) -> Option<KernelObstacle> {
         let has_range = |values: &Values| matches!(values, Values::Range { .. } | Values::Open { .. });
         let constants = SlotSets::of_constants(&self.constants, &fold_constants(&self.constants));
-        let takes_fractions = self.dialect.has_general_rewrites() && !self.has_real_terms();
+        let takes_fractions = self.dialect.has(Feature::KERNEL_FRACTIONS) && !self.has_real_terms();
         Some(if self.header.recurrence.is_some() {
             KernelObstacle::Recurrence
         } else if self.running.is_some() {
@@ -150,7 +151,9 @@ fn term_weight(steps: &[PostfixStep], takes_fractions: bool) -> Weight {
         PostfixStep::Number(number) if takes_fractions && is_short_decimal(number) => Ok(0),
         PostfixStep::Number(number) => number.to_integer().map(|_| 0).ok_or(KernelObstacle::RealNumber),
         PostfixStep::Constant(constant) => Err(KernelObstacle::Unsupported(constant.name())),
-        PostfixStep::Call(function) => function_weight(*function),
+        PostfixStep::Call(function) => {
+            function.row().kernel_weight.ok_or(KernelObstacle::Unsupported(function.name()))
+        }
     };
     steps.iter().map(weight).sum()
 }
@@ -173,41 +176,4 @@ fn reducer_weight(reducer: Reducer, header: &Header) -> Weight {
         Values::PrimeFactors(_) => Err(KernelObstacle::Unsupported("prime_factors")),
     };
     header.variables.iter().map(weight).sum()
-}
-
-fn function_weight(function: Function) -> Weight {
-    use Function as F;
-    match function {
-        F::Abs
-        | F::Floor
-        | F::Ceil
-        | F::Round
-        | F::Gcd
-        | F::Lcm
-        | F::PowMod
-        | F::Min
-        | F::Max
-        | F::BitAnd
-        | F::BitOr
-        | F::BitXor
-        | F::Isqrt
-        | F::Jacobi
-        | F::DigitSum
-        | F::NextPrime
-        | F::Totient
-        | F::Sigma
-        | F::DivisorCount
-        | F::Moebius
-        | F::Numerator
-        | F::Denominator => Ok(0),
-        F::PreviousPrime
-        | F::Omega
-        | F::BigOmega
-        | F::Valuation
-        | F::Kronecker
-        | F::Iroot
-        | F::Ilog
-        | F::DigitSumBase => Ok(FUNCTION_WEIGHT),
-        _ => Err(KernelObstacle::Unsupported(function.name())),
-    }
 }

@@ -6,56 +6,13 @@ use super::{
     Goal, RunningSums, Scan,
     integral::{NumberSet, SlotSets},
 };
-use crate::{BinaryOperator, Expression, Form, Function, PostfixStep, parts::with_inner, split_last_operand};
-
-impl Function {
-    /// Returns whether most of its values are not exact, even for integers.
-    #[must_use]
-    pub fn is_irrational(self) -> bool {
-        self.is_of_analysis()
-            || self.has_balls()
-            || matches!(self, Self::Zeta | Self::Gamma | Self::Erf | Self::Digamma | Self::Agm)
-    }
-
-    /// Returns whether it is a real function that routines enclose in doubles.
-    #[must_use]
-    pub fn has_balls(self) -> bool {
-        matches!(
-            self,
-            Self::Sqrt
-                | Self::Root
-                | Self::Exp
-                | Self::Ln
-                | Self::Log10
-                | Self::LogBase
-                | Self::Sin
-                | Self::Cos
-                | Self::Tan
-                | Self::Asin
-                | Self::Acos
-                | Self::Atan
-                | Self::Sinh
-                | Self::Cosh
-                | Self::Tanh
-                | Self::Asinh
-                | Self::Li
-        )
-    }
-
-    /// Returns whether the checksum of a scan with real terms takes its integer values. It leaves out the functions that
-    /// may give a real number, and also `fib` and `!`, since `%` may compute only their remainders.
-    #[must_use]
-    pub fn is_evidence(self) -> bool {
-        !self.is_irrational()
-            && !matches!(self, Self::Abs | Self::Min | Self::Max | Self::Fib | Self::Factorial)
-    }
-}
+use crate::{BinaryOperator, Expression, Feature, Form, PostfixStep, parts::with_inner, split_last_operand};
 
 impl Scan {
     /// Returns whether the filter or the body has real terms. It is false in the dialects whose routines have none.
     #[must_use]
     pub fn has_real_terms(&self) -> bool {
-        if !self.dialect.has_general_rewrites() || self.header.recurrence.is_some() {
+        if !self.dialect.has(Feature::REAL_TERMS) || self.header.recurrence.is_some() {
             return false;
         }
         let constants = SlotSets::in_dialect(&self.constants, self.dialect).0;
@@ -74,7 +31,7 @@ impl Scan {
                 && !running.has_integer_terms()
                 && running.variable + 1 == self.header.variables.len()
         };
-        self.dialect.has_general_rewrites()
+        self.dialect.has(Feature::REAL_TERMS)
             && !self.has_fractions
             && self.goal != Goal::Product
             && self.running.as_ref().is_some_and(is_enclosed)
@@ -97,7 +54,7 @@ impl Scan {
         };
         let has_routine = self.header.recurrence.is_none() && self.running.as_ref().is_none_or(has_columns);
         let is_extreme = matches!(self.goal, Goal::Min | Goal::Max);
-        self.dialect.has_general_rewrites() && self.has_fractions && is_extreme && has_routine
+        self.dialect.has(Feature::REAL_TERMS) && self.has_fractions && is_extreme && has_routine
     }
 
     /// Returns whether a leading `let` may be neither an integer nor a fraction.

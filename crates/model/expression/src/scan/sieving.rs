@@ -8,24 +8,6 @@ use crate::{Expression, Form, Function, LogicFormula, PostfixStep, Reducer, Valu
 /// A longer statement, with its calls written out, is not examined.
 const STEPS_MAX: usize = 1 << 16;
 
-impl Function {
-    /// Returns whether a sieve gives its values for a linear argument.
-    #[must_use]
-    pub fn is_sieved(self) -> bool {
-        matches!(
-            self,
-            Self::NextPrime
-                | Self::PreviousPrime
-                | Self::Totient
-                | Self::Sigma
-                | Self::DivisorCount
-                | Self::Moebius
-                | Self::Omega
-                | Self::BigOmega
-        )
-    }
-}
-
 /// What the sieves do for a scan. Its display is a clause without a full stop.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sieving {
@@ -85,8 +67,8 @@ impl Expression {
         let may_vary = |step: &PostfixStep| matches!(step, PostfixStep::Variable(_) | PostfixStep::Form(_));
         steps.iter().enumerate().any(|(index, step)| match step {
             PostfixStep::Call(function) => {
-                let has_no_routine =
-                    *function == Function::Bernoulli || (function.is_irrational() && !function.has_balls());
+                let has_no_routine = *function == Function::Bernoulli
+                    || (function.is_irrational() && !function.row().has_balls);
                 has_no_routine && split_last_operand(&steps[..=index]).1.iter().any(may_vary)
             }
             PostfixStep::Form(form) if let Form::Reduce { reducer, .. } = &**form => {
@@ -156,7 +138,7 @@ impl SieveSearch {
         for (end, step) in (1..).zip(expression.steps()) {
             let operands = stack.len().saturating_sub(step.operands());
             if let (PostfixStep::Call(function), Some(argument)) = (step, stack.get(operands))
-                && function.is_sieved()
+                && function.row().is_sieved
             {
                 self.note(function.name(), *argument);
             }

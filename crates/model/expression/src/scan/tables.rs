@@ -18,7 +18,7 @@ use super::{
     sharing::estimated_points,
 };
 use crate::{
-    BinaryOperator, Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer,
+    BinaryOperator, Expression, Feature, Form, Header, LogicFormula, PostfixStep, RangeVariable, Reducer,
     Slot, Term, Values,
     folding::{fold, fold_constants},
     parts::{forms_outside_limits, is_always_defined},
@@ -105,7 +105,7 @@ impl Scan {
     pub fn table_reads(&self, own: Option<TableKind>) -> Vec<TableRead<'_>> {
         let nexts = self.header.recurrence.iter().flat_map(|recurrence| &recurrence.nexts);
         let others = self.header.filter.iter().chain(nexts.clone());
-        if !self.dialect.has_general_rewrites() || self.body.written_out(others, STEPS_MAX).is_none() {
+        if !self.dialect.has(Feature::TABLES) || self.body.written_out(others, STEPS_MAX).is_none() {
             return Vec::new();
         }
         let mut search = TableSearch::default();
@@ -389,7 +389,7 @@ fn is_exact(step: &PostfixStep) -> bool {
 fn has_long_call(term: &[PostfixStep]) -> bool {
     term.windows(2).any(|pair| match pair {
         [PostfixStep::Integer(_), _] => false,
-        _ => matches!(pair[1], PostfixStep::Call(Function::Binomial | Function::Factorial | Function::Fib)),
+        _ => matches!(pair[1], PostfixStep::Call(function) if function.row().is_long),
     })
 }
 
@@ -454,7 +454,7 @@ impl ReadMaker<'_> {
     fn calls<'s>(&mut self, steps: &'s [PostfixStep]) -> Vec<TableRead<'s>> {
         let mut reads = Vec::new();
         for (index, step) in steps.iter().enumerate() {
-            if matches!(step, PostfixStep::Call(Function::Partitions | Function::Bernoulli))
+            if matches!(step, PostfixStep::Call(function) if function.row().is_tabulated)
                 && self.context.change_of(&self.used_slots(split_last_operand(&steps[..index]).1))
                     == Change::Recurring
             {

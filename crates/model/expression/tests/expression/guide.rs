@@ -22,7 +22,7 @@ fn every_name_of_the_parser_has_one_entry_whose_usage_shows_it() {
     ];
     for name in functions.chain(constants).chain(reducers).chain(loops).chain(others) {
         let entries: Vec<_> =
-            GROUPS.iter().flat_map(|group| group.entries).filter(|entry| entry.name == name).collect();
+            GROUPS.iter().flat_map(|group| &group.entries).filter(|entry| entry.name == name).collect();
         assert!(matches!(entries[..], [entry] if entry.usage.contains(name)), "{name}: {entries:?}");
     }
 }

@@ -55,7 +55,7 @@ impl Version {
     #[must_use]
     pub fn dialect(self) -> Dialect {
         if self >= Self::Ninth {
-            Dialect::JobNames
+            Dialect::Ninth
         } else if self.has_analysis() {
             Dialect::Analysis
         } else if self.has_searches() {

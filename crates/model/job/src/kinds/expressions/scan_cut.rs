@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use expression::{ComparedValue, Dialect, Goal, Scan};
+use expression::{ComparedValue, Dialect, Feature, Function, Goal, Scan};
 use wire::limits::{TASK_SCAN_VALUES_MAX, TASKS_MAX};
 
 use super::{
@@ -150,8 +150,9 @@ fn default_tasks(weighted_positions: u128, statement: &ScanText, dialect: Dialec
         tasks_of(NESTED_TASK_POSITIONS).max(LOOPING_TASKS_MIN)
     } else if statement.has_loops(dialect) {
         tasks_of(TASK_POSITIONS).max(LOOPING_TASKS_MIN)
-    } else if dialect >= Dialect::Searches
-        && let Some(task_positions) = statement.words().filter_map(sieved_task_positions).max()
+    } else if dialect.has(Feature::LONG_SIEVED_TASKS)
+        && let Some(task_positions) =
+            statement.words().filter_map(|word| sieved_task_positions(word, dialect)).max()
     {
         tasks_of(TASK_POSITIONS).min(SHORT_TASKS_MAX).max(tasks_of(task_positions))
     } else {
@@ -161,11 +162,9 @@ fn default_tasks(weighted_positions: u128, statement: &ScanText, dialect: Dialec
 }
 
 /// Returns the length of a long task, if `word` names a function that a sieve may compute.
-fn sieved_task_positions(word: &[u8]) -> Option<u128> {
-    match word {
-        b"is_prime" => Some(GATED_TASK_POSITIONS),
-        b"next_prime" | b"previous_prime" | b"totient" | b"sigma" | b"divisor_count" | b"moebius"
-        | b"omega" | b"big_omega" => Some(SIEVED_TASK_POSITIONS),
-        _ => None,
+fn sieved_task_positions(word: &[u8], dialect: Dialect) -> Option<u128> {
+    if word == b"is_prime" {
+        return Some(GATED_TASK_POSITIONS);
     }
+    Function::named(word, dialect).any(|function| function.row().is_sieved).then_some(SIEVED_TASK_POSITIONS)
 }

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use expression::{Dialect, Goal, Passes, Scan, parse_scan};
+use expression::{Dialect, Feature, Goal, Passes, Scan, parse_scan};
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
 use wire::{
     domain::Engine,
@@ -94,7 +94,7 @@ struct ParsedText {
     in_forms: OnceLock<Option<Scan>>,
     in_searches: OnceLock<Option<Scan>>,
     in_analysis: OnceLock<Option<Scan>>,
-    in_job_names: OnceLock<Option<Scan>>,
+    in_ninth: OnceLock<Option<Scan>>,
 }
 
 impl ScanText {
@@ -110,7 +110,7 @@ impl ScanText {
             Dialect::Basic | Dialect::Forms => &self.0.in_forms,
             Dialect::Searches => &self.0.in_searches,
             Dialect::Analysis => &self.0.in_analysis,
-            Dialect::JobNames => &self.0.in_job_names,
+            Dialect::Ninth => &self.0.in_ninth,
         }
     }
 
@@ -123,7 +123,7 @@ impl ScanText {
     #[must_use]
     pub fn scan(&self, dialect: Dialect) -> Option<&Scan> {
         self.cached(dialect)
-            .get_or_init(|| parse_scan(self.text(), dialect.max(Dialect::Forms)).ok().flatten())
+            .get_or_init(|| parse_scan(self.text(), dialect.with(Feature::FORMS)).ok().flatten())
             .as_ref()
     }
 
@@ -151,7 +151,7 @@ impl From<String> for ScanText {
             in_forms: OnceLock::new(),
             in_searches: OnceLock::new(),
             in_analysis: OnceLock::new(),
-            in_job_names: OnceLock::new(),
+            in_ninth: OnceLock::new(),
         }))
     }
 }
