@@ -86,16 +86,4 @@ impl Dialect {
     pub(crate) fn includes(self, other: Self) -> bool {
         self >= other
     }
-
-    /// Returns whether `binomial` takes any numbers, and a hypergeometric series of fractions is exact where it ends.
-    #[must_use]
-    pub fn has_general_binomials(self) -> bool {
-        self.has(Feature::GENERAL_BINOMIALS)
-    }
-
-    /// Returns whether definitions are inlined, and kernels compute with fractions.
-    #[must_use]
-    pub fn has_general_rewrites(self) -> bool {
-        self.has(Feature::INLINING)
-    }
 }

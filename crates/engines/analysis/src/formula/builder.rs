@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use expression::{Function, NamedConstant};
+use expression::{NamedConstant, function::Gives};
 use rug::Rational;
 
 use super::{Formula, Node, Op, Term};
@@ -130,7 +130,7 @@ impl Builder {
             Op::Exact(value) => value.is_integer(),
             Op::Variable { is_integer, .. } => *is_integer,
             Op::Floor | Op::Step(_) => true,
-            Op::OfIntegers(function) => !matches!(function, Function::Bernoulli | Function::Sigma),
+            Op::OfIntegers(function) => function.row().gives != Gives::Fraction,
             Op::Negate | Op::Add | Op::Subtract | Op::Multiply | Op::Abs | Op::Min | Op::Select => all,
             Op::IntegerPower(exponent) => all && *exponent >= 0,
             Op::Divide => all && self.is_multiple(operands[0], operands[1]),

@@ -41,7 +41,10 @@ impl Builder {
         let x = arguments[0];
         let exact = self.exact_value(x);
         if row.needs_natural_x && (!self.is_real(x) || exact.is_some_and(|x| !x.is_integer() || *x < 0)) {
-            return Err(refused(RefusalKind::Undefined, Words::OnlyNaturalOrders.of([row.function.name.into()])));
+            return Err(refused(
+                RefusalKind::Undefined,
+                Words::OnlyNaturalOrders.of([row.function.name.into()]),
+            ));
         }
         let is_zero = exact.map(|x| *x == 0);
         let general = match row.meaning {

@@ -338,18 +338,9 @@ fn undefined(reason: Words) -> EvalStop {
     refuse(RefusalKind::Undefined, words.of([reason.into()]))
 }
 
-/// Returns the cost of evaluating a function at both ends of an interval. The factors were measured with MPFR
-/// at 10^2 to 10^5 bits.
+/// Returns the cost of evaluating a function at both ends of an interval.
 pub(crate) fn function_units(function: Function, precision_bits: u32) -> u64 {
-    let factor = match function {
-        Function::Tan => 18,
-        Function::Asin | Function::Acos => 13,
-        Function::Log10 => 10,
-        Function::Sin | Function::Cos => 9,
-        Function::Atan => 8,
-        _ => 3,
-    };
-    factor * elementary_units(u64::from(precision_bits))
+    function.row().interval_cost * elementary_units(u64::from(precision_bits))
 }
 
 /// Each bit of the exponent takes up to two products at each end of the interval. An exponent beyond 64 bits is refused.

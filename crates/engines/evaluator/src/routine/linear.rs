@@ -18,7 +18,7 @@ const STEPS_MAX: usize = 64;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SievedCall {
     pub target: Register,
-    /// `IsPrime`, or a `Call` of a function that [`Function::is_sieved`].
+    /// `IsPrime`, or a `Call` of a function that [is sieved](expression::function::FunctionRow::is_sieved).
     pub operation: Operation,
     pub argument: LinearArgument,
     /// The exponent of `sigma`.
@@ -195,7 +195,7 @@ impl CallSearch<'_> {
         let parameter = match (operation, operands) {
             (Operation::IsPrime, _) => None,
             (Operation::Call(Function::Sigma), [_, Operand::Constant(exponent)]) => Some(exponent.to_i128()?),
-            (Operation::Call(function), [_]) if function.is_sieved() => None,
+            (Operation::Call(function), [_]) if function.row().is_sieved => None,
             _ => return None,
         };
         let argument = self.operand(operands.first()?).filter(LinearArgument::varies)?;

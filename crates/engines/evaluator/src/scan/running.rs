@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 
 use arithmetic::{control::Cancelled, parallel::note_helpers};
-use expression::{Function, PostfixStep, RunningSum, Scan};
+use expression::{PostfixStep, RunningSum, Scan, function::Takes};
 use job::expressions::{Message, RefusalKind, Uncertainty, Words};
 use rayon::prelude::*;
 use rug::Rational;
@@ -70,9 +70,7 @@ impl SumLimits {
 
 /// Returns whether the scan calls a function that needs the numerator or the denominator of a fraction.
 fn needs_exact_values(scan: &Scan) -> bool {
-    let is_exact = |step: &PostfixStep| {
-        matches!(step, PostfixStep::Call(Function::Numerator | Function::Denominator | Function::Valuation))
-    };
+    let is_exact = |step: &PostfixStep| matches!(step, PostfixStep::Call(function) if function.row().takes == Takes::Fractions);
     scan.expressions().iter().any(|expression| expression.steps().iter().any(is_exact))
 }
 

@@ -159,46 +159,6 @@ fn call_for_searches(
     }
 }
 
-/// Returns whether `function` refuses every argument that is not an exact integer.
-pub(super) fn needs_integers(function: Function) -> bool {
-    matches!(
-        function,
-        Function::Gcd
-            | Function::Lcm
-            | Function::Factorial
-            | Function::Binomial
-            | Function::PowMod
-            | Function::Fib
-            | Function::Totient
-            | Function::Sigma
-            | Function::DivisorCount
-            | Function::Moebius
-            | Function::NextPrime
-            | Function::Isqrt
-            | Function::Jacobi
-            | Function::DigitSum
-            | Function::Bernoulli
-            | Function::BitAnd
-            | Function::BitOr
-            | Function::BitXor
-            | Function::Prime
-            | Function::PreviousPrime
-            | Function::Omega
-            | Function::BigOmega
-            | Function::MultiplicativeOrder
-            | Function::Kronecker
-            | Function::Partitions
-            | Function::Iroot
-            | Function::Ilog
-            | Function::DigitSumBase
-    )
-}
-
-/// Returns whether `function` takes fractions, and refuses every argument that is not exact.
-pub(super) fn needs_exact(function: Function) -> bool {
-    matches!(function, Function::Valuation | Function::Numerator | Function::Denominator)
-}
-
 /// Returns whether `x` is the square of a rational number. An integer is that only if it is the square of an integer.
 pub(crate) fn is_square(work: &mut WorkBudget<'_>, x: &Rational) -> Result<bool, EvalStop> {
     work.charge(3 * product_units(bits(x)))?;

@@ -10,7 +10,7 @@ mod finite_series;
 mod library;
 mod lifting;
 
-use expression::{BinaryOperator, Function};
+use expression::{BinaryOperator, Function, function::Takes};
 use job::expressions::{RefusalKind, Words, budget_growth};
 use rug::{Integer, Rational};
 use wire::limits::SEPARATION_BITS_MAX;
@@ -319,7 +319,7 @@ impl<'c> Arithmetic<'c> {
         if self.is_like_library(function) {
             return self.library_call(function, arguments);
         }
-        if complex::is_analytic(function) || arguments.iter().any(TermValue::is_complex) {
+        if function.row().is_analytic || arguments.iter().any(TermValue::is_complex) {
             return self.complex_call(function, arguments);
         }
         if function == Function::Binomial
@@ -350,10 +350,10 @@ impl<'c> Arithmetic<'c> {
         {
             return Ok(value.into());
         }
-        if exact_function::needs_integers(function) {
+        if function.row().takes == Takes::Integers {
             return Err(non_integer(function.name(), None));
         }
-        if exact_function::needs_exact(function) {
+        if function.row().takes == Takes::Fractions {
             return Err(refuse(RefusalKind::Type, Words::NeedsExact.of([function.name().into()])));
         }
         let last = arguments.pop().ok_or_else(malformed)?;

@@ -16,6 +16,7 @@ mod expression_residues;
 mod expression_searches;
 mod factor_lists;
 mod far_ends;
+mod function_rows;
 mod kept_sieves;
 mod lanes;
 mod raised_budgets;

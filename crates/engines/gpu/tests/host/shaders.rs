@@ -4,6 +4,7 @@
 use std::sync::LazyLock;
 
 use evaluator::scan;
+use expression::Function;
 use gpu::{
     ScanShader, Shader, Variant, WORKGROUP_INVOCATIONS, screening::ScreeningKernel,
     translation::SpecialisedKernel,
@@ -56,6 +57,18 @@ fn every_shader_is_valid_with_only_the_capabilities_of_its_variant() {
         };
         let validated = Validator::new(ValidationFlags::all(), capabilities).validate(module);
         assert!(validated.is_ok(), "{name} ({variant}): {:?}", validated.err());
+    }
+}
+
+#[test]
+fn every_function_with_a_kernel_in_its_row_has_a_shader() {
+    for function in Function::ALL.into_iter().filter(|function| function.row().kernel_weight.is_some()) {
+        let arguments = ["n", "3", "7", "2"][..function.arity()].join(", ");
+        let task = whole_task(&format!("find n in 3..=999: {}({arguments}) == 1", function.name()));
+        let routines = scan::routines(&task, task.first..=task.last);
+        let has_shader =
+            routines.iter().any(|routine| ScanShader::generate(routine, Variant::Base).is_some());
+        assert!(has_shader, "{function:?} needs an arm in src/scan/generate/functions.rs");
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tests the reference against values that are known without Quorate.
 
-use expression::{Dialect, StatementTree};
+use expression::{Dialect, Function, StatementTree};
 use reference::{Answer, Evaluation, Limits, Stop, Value};
 
 fn answer_within(work_units: u64, text: &str) -> Result<String, Stop> {
@@ -52,6 +52,14 @@ fn it_gives_the_known_values() {
     ];
     for (text, expected) in cases {
         assert_eq!(answer(text).as_deref(), Ok(expected), "{text}");
+    }
+}
+
+#[test]
+fn it_defines_every_exact_function() {
+    for function in Function::ALL.into_iter().filter(|function| !function.is_irrational()) {
+        let text = format!("{}({})", function.name(), ["5", "3", "7", "2"][..function.arity()].join(", "));
+        assert!(answer(&text).is_ok(), "{function:?} needs an arm in src/functions.rs");
     }
 }
 

@@ -81,14 +81,14 @@ enum SieveQuestion {
 }
 
 impl SieveQuestion {
-    fn of(call: &SievedCall) -> Option<Self> {
-        let Operation::Call(function) = call.operation else { return Some(Self::IsPrime) };
+    fn of(operation: Operation, parameter: Option<i128>) -> Option<Self> {
+        let Operation::Call(function) = operation else { return Some(Self::IsPrime) };
         Some(Self::Factors(match function {
             Function::NextPrime => return Some(Self::Neighbour { is_next: true }),
             Function::PreviousPrime => return Some(Self::Neighbour { is_next: false }),
             Function::Totient => Multiplicative::Totient,
             Function::DivisorCount => Multiplicative::Sigma(0),
-            Function::Sigma => Multiplicative::Sigma(u32::try_from(call.parameter?).ok()?),
+            Function::Sigma => Multiplicative::Sigma(u32::try_from(parameter?).ok()?),
             Function::Moebius => Multiplicative::Count(FactorCount::Moebius),
             Function::Omega => Multiplicative::Count(FactorCount::Omega),
             Function::BigOmega => Multiplicative::Count(FactorCount::BigOmega),
@@ -173,7 +173,8 @@ impl<'a> BlockSieves<'a> {
     pub(super) fn answer(&mut self, step: &SievedStep, selected: ScalarLanes<'_>) -> Mask {
         let ScalarLanes { memory, mask, deferred, lanes } = selected;
         let call = &self.calls[step.call];
-        let Some(question) = SieveQuestion::of(call).filter(|_| !self.parts.is_empty()) else { return mask };
+        let question = SieveQuestion::of(call.operation, call.parameter);
+        let Some(question) = question.filter(|_| !self.parts.is_empty()) else { return mask };
         memory.subtract(step.unsieved, mask, deferred, lanes);
         let parts = std::mem::take(&mut self.parts);
         for part in &parts {
@@ -384,6 +385,19 @@ impl PartCall<'_> {
             self.results.iter().zip(values).for_each(|(result, value)| result.set((*value).into()));
         } else {
             self.write(points, |offset| values[map.at(offset)].into());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Function, Operation, SieveQuestion};
+
+    #[test]
+    fn a_function_has_a_sieve_if_its_row_says_so() {
+        for function in Function::ALL {
+            let has_sieve = SieveQuestion::of(Operation::Call(function), Some(1)).is_some();
+            assert_eq!(has_sieve, function.row().is_sieved, "{function:?}");
         }
     }
 }

@@ -1,6 +1,9 @@
 //! Passes each step on to the code for its kind of operands, and converts between the kinds.
 
-use expression::{BinaryOperator, Comparison, Function, PostfixStep};
+use expression::{
+    BinaryOperator, Comparison, Function, PostfixStep,
+    function::{Gives, Takes},
+};
 
 use super::{
     Lowering,
@@ -147,7 +150,6 @@ impl Lowering<'_> {
 
     /// Converts an operand to an integer if the step requires one, or if the routine's expectation assumes one.
     pub(super) fn prepare(&mut self, step: &PostfixStep, operands: &mut [StackEntry]) -> Option<()> {
-        use Function as F;
         let has_only_quotients = operands.iter().all(|operand| {
             matches!(operand, StackEntry::Integer(_) | StackEntry::Other(Number::Quotient(..)))
         });
@@ -155,11 +157,9 @@ impl Lowering<'_> {
         for operand in operands {
             let StackEntry::Other(number) = operand else { continue };
             let needs_integer = match step {
-                PostfixStep::Call(
-                    F::Floor | F::Ceil | F::Round | F::Numerator | F::Denominator | F::PrimePi,
-                ) => continue,
-                PostfixStep::Call(function) if function.is_irrational() => continue,
-                PostfixStep::Call(function) => !matches!(function, F::Abs | F::Min | F::Max),
+                PostfixStep::Call(Function::Valuation) => true,
+                PostfixStep::Call(function) if function.row().takes == Takes::Integers => true,
+                PostfixStep::Call(function) if function.row().gives != Gives::Argument => continue,
                 PostfixStep::Binary(BinaryOperator::Modulo) if !has_real => {
                     !self.records_fraction_remainders()
                 }

@@ -31,12 +31,8 @@ pub(super) struct KeptTerm {
 
 /// Returns whether vectors compute the step about as fast as they would read its result.
 fn is_quick(step: &PostfixStep) -> bool {
-    use Function as F;
     match step {
-        PostfixStep::Call(function) => matches!(
-            function,
-            F::Abs | F::Min | F::Max | F::Isqrt | F::Floor | F::Ceil | F::BitAnd | F::BitOr | F::BitXor
-        ),
+        PostfixStep::Call(function) => function.row().is_quick_in_lanes,
         step => !matches!(step, PostfixStep::Form(_)),
     }
 }

@@ -21,26 +21,6 @@ use crate::{
 /// Covers the allocations of an operation on one part.
 const PART_UNITS: u64 = 150;
 
-/// Returns whether [`Arithmetic::complex_call`] takes `function` also for real arguments.
-pub(super) fn is_analytic(function: Function) -> bool {
-    use Function as F;
-    matches!(
-        function,
-        F::Re
-            | F::Im
-            | F::Conj
-            | F::HurwitzZeta
-            | F::EllipticK
-            | F::EllipticE
-            | F::CarlsonRf
-            | F::CarlsonRd
-            | F::CarlsonRj
-            | F::JacobiTheta
-            | F::DedekindEta
-            | F::BesselJ
-    )
-}
-
 fn number(value: impl Into<Rational>) -> TermValue {
     TermValue::Exact(value.into())
 }
@@ -217,7 +197,7 @@ impl Arithmetic<'_> {
                 let reals: Option<Vec<_>> =
                     arguments.iter().map(|argument| exact_real(argument).cloned()).collect();
                 let enclosed = self.analytic(arguments, |builder, terms| builder.call(function, terms))?;
-                let Some(reals) = reals.filter(|_| !is_analytic(function)) else { return Ok(enclosed) };
+                let Some(reals) = reals.filter(|_| !function.row().is_analytic) else { return Ok(enclosed) };
                 let exact = self.work.attempt(2, |work| exact_function::call(work, function, &reals))?;
                 Ok(exact.flatten().map_or(enclosed, |exact| number(exact).into_parts().into()))
             }

@@ -6,7 +6,7 @@ use evaluator::routine::{
     ChecksumKind, FOLD_FACTORS, Instruction, IntegerBounds, Operand, Operation, Register, Routine,
     STATE_FACTOR, STATE_SHIFT, STATE_START,
 };
-use expression::{BinaryOperator, Comparison, Function, Goal};
+use expression::{BinaryOperator, Comparison, Goal};
 use rug::Integer;
 
 use super::{
@@ -290,11 +290,13 @@ impl RoutineTranslator<'_> {
 
     /// Returns whether an instruction is a loop, or a function that takes one.
     fn is_costly(&self, instruction: &Instruction) -> bool {
-        use Function as F;
         match instruction {
             Instruction::Loop { .. } => true,
             Instruction::Compute { target, operation: Operation::IsPrime, .. } => {
                 !self.sieve.sites.contains_key(target)
+            }
+            Instruction::Compute { operation: Operation::Call(function), .. } => {
+                !function.row().is_quick_in_kernels
             }
             Instruction::Compute { operation, .. } => !matches!(
                 operation,
@@ -303,9 +305,6 @@ impl RoutineTranslator<'_> {
                     | Operation::Binary(_)
                     | Operation::Compare(_)
                     | Operation::Not
-                    | Operation::Call(
-                        F::Abs | F::Min | F::Max | F::BitAnd | F::BitOr | F::BitXor | F::DigitSum
-                    )
             ),
             _ => false,
         }
