@@ -72,7 +72,7 @@ impl Feature {
 
 impl Dialect {
     #[must_use]
-    pub fn has(self, feature: Feature) -> bool {
+    pub fn has_feature(self, feature: Feature) -> bool {
         self.includes(feature.0)
     }
 

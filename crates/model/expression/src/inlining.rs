@@ -27,7 +27,7 @@ const STATEMENT_STEPS_MAX: usize = 4096;
 impl Scan {
     /// Leaves the scan as it is if it would lose its kernel, or get another plan.
     pub(crate) fn inline_definitions(&mut self) {
-        if !self.dialect.has(Feature::INLINING) {
+        if !self.dialect.has_feature(Feature::INLINING) {
             return;
         }
         let mut inlined = self.clone();

@@ -141,7 +141,7 @@ pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseErr
     let scan = match rest {
         Statement::Range(range) => Some(range.scan(dialect)),
         Statement::Scan(scan) => {
-            (!dialect.has(Feature::REQUESTED_SCANS) || scan.is_static()).then_some(*scan)
+            (!dialect.has_feature(Feature::REQUESTED_SCANS) || scan.is_static()).then_some(*scan)
         }
         Statement::Plain(expression) => PlainStatement {
             text,

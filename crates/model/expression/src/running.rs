@@ -24,7 +24,7 @@ pub(crate) fn run_in<'t, T>(
 ) -> Result<T, ParseError> {
     check_length(text)?;
     let (outcome, state) = run_without_hints(text, dialect, scope, parser);
-    if let Some(span) = state.extension.filter(|_| !dialect.has(Feature::FORMS)) {
+    if let Some(span) = state.extension.filter(|_| !dialect.has_feature(Feature::FORMS)) {
         let message = format!("`{}` is not available here", shortened(&text[span.clone()]));
         return Err(ParseError::new(ErrorKind::Syntax, span, message));
     }

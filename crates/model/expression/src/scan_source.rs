@@ -278,7 +278,7 @@ impl ScanSource {
             Captured::Leading => self.constants.get(slot).filter(|_| slot < leading).cloned(),
             Captured::Integer(value) => Some(literal(*value)),
             // A decimal would pass for a fraction.
-            Captured::Other if self.dialect.has(Feature::KERNEL_FRACTIONS) => {
+            Captured::Other if self.dialect.has_feature(Feature::KERNEL_FRACTIONS) => {
                 Some(Expression::of_term(vec![PostfixStep::Constant(crate::NamedConstant::Pi)]))
             }
             Captured::Other => {

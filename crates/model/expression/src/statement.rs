@@ -83,7 +83,7 @@ impl StatementParts {
 pub(crate) fn statement(input: &mut ParserInput<'_>) -> Parsed<StatementParts> {
     let mut parts = written_statement(input)?;
     match &mut parts.rest {
-        Statement::Plain(expression) if input.state.dialect.has(Feature::INLINING) => {
+        Statement::Plain(expression) if input.state.dialect.has_feature(Feature::INLINING) => {
             inline_definitions(&mut parts.constants, None, expression);
         }
         Statement::Scan(scan) => scan.inline_definitions(),
@@ -142,7 +142,7 @@ fn check_bounds(input: &mut ParserInput<'_>, located: &LocatedHeader, known: &[F
         }
         for (bound, span) in variable.values.parts().into_iter().zip([&spans.first, &spans.end]) {
             let value = fold(bound, known);
-            let may_be_far = *span == spans.end && input.state.dialect.has(Feature::FAR_ENDS);
+            let may_be_far = *span == spans.end && input.state.dialect.has_feature(Feature::FAR_ENDS);
             if value == Err(FoldFault::Overflow) && !may_be_far {
                 let message = "the bound of a range must lie between -2^127 and 2^127 - 1, and so must every step \
                                on the way to it";

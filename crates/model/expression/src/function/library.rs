@@ -1,4 +1,4 @@
-//! Defines the library: the real functions that need only their row, because a formula or a [`Primitive`] defines them.
+//! Defines the library: the functions that need only their row, because a formula or a [`Primitive`] defines them.
 //!
 //! A formula has operators, constants, and calls of functions that are not further down in the table. It gives the
 //! principal value, also on a branch cut. For real arguments it must stay real wherever the function does.

@@ -46,7 +46,7 @@ pub(crate) fn header(input: &mut ParserInput<'_>, may_stop_early: bool) -> Parse
         }
         take_token(input, "in".len());
         let (values, bounds) = values(input, may_stop_early && variables.is_empty())?;
-        let guard = filters.pop_if(|_| dialect.has(Feature::GUARDS)).map(|filter| filter.condition);
+        let guard = filters.pop_if(|_| dialect.has_feature(Feature::GUARDS)).map(|filter| filter.condition);
         variables.push(RangeVariable { name: name.to_owned(), values, guard });
         spans.push(bounds);
         input.state.scope.bind_variable(name);
@@ -59,7 +59,7 @@ pub(crate) fn header(input: &mut ParserInput<'_>, may_stop_early: bool) -> Parse
         next_variable(input, variables.len())?;
     }
     let filter = conjunction(filters, input.state.scope.mark().variables);
-    let has_recurrence = dialect.has(Feature::RECURRENCES) && at_keyword(input, "with");
+    let has_recurrence = dialect.has_feature(Feature::RECURRENCES) && at_keyword(input, "with");
     let recurrence = if has_recurrence { Some(recurrence(input, mark)?) } else { None };
     colon(input)?;
     Ok(LocatedHeader { header: Header { variables, filter, recurrence }, spans })

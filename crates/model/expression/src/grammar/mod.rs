@@ -310,7 +310,7 @@ fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
         return form::let_form(input, start);
     }
     if meaning.is_none()
-        && input.state.dialect.has(Feature::JOB_NAMES)
+        && input.state.dialect.has_feature(Feature::JOB_NAMES)
         && let Some(constant) = job_names::constant(input, start)
     {
         return Ok(constant);
@@ -324,7 +324,9 @@ fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
             Ok(push_value(input, PostfixStep::Variable(slot), start))
         }
         Some(NameMeaning::Function(function)) => form::apply(input, name, function, start),
-        None if input.state.dialect.has(Feature::ANALYSIS) => built_in_with_analysis(input, name, start),
+        None if input.state.dialect.has_feature(Feature::ANALYSIS) => {
+            built_in_with_analysis(input, name, start)
+        }
         None => built_in(input, name, start),
     }
 }
@@ -355,7 +357,7 @@ fn built_in(input: &mut ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
         return call(input, callee, start);
     }
     let reducer = Reducer::ALL.into_iter().find(|reducer| reducer.name() == name).filter(|reducer| {
-        dialect.has(Feature::SEARCH_REDUCERS)
+        dialect.has_feature(Feature::SEARCH_REDUCERS)
             || !matches!(reducer, Reducer::First | Reducer::Last | Reducer::CountDistinct)
     });
     let iteration = IterationResult::ALL.into_iter().find(|result| result.name() == name);
@@ -381,7 +383,7 @@ fn unknown_name(input: &ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
         "`find` may only stand at the start; within a statement write `exists(n in 1..=9: …)`".to_owned()
     } else if name == TABLE && is_range_call(input) {
         return fail_because(ErrorCause::Explained, start..start + name.len(), WHOLE_QUESTION.to_owned());
-    } else if input.state.dialect.has(Feature::LISTS) && values::LIST_WORDS.contains(&name) {
+    } else if input.state.dialect.has_feature(Feature::LISTS) && values::LIST_WORDS.contains(&name) {
         let message =
             format!("`{name}` is no value, and may only follow `in`, as in `sum(d in {name}(12): d)`");
         return fail_because(ErrorCause::Explained, start..start + name.len(), message);

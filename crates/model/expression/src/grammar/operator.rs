@@ -170,7 +170,7 @@ fn compare(
     left: &PrattOperand,
     right: &PrattOperand,
 ) -> Parsed<PrattOperand> {
-    if input.state.dialect.has(Feature::EQUIVALENCE)
+    if input.state.dialect.has_feature(Feature::EQUIVALENCE)
         && matches!(operator, Comparison::Equal | Comparison::NotEqual)
         && matches!((left.kind, right.kind), (OperandKind::Boolean { .. }, OperandKind::Boolean { .. }))
     {

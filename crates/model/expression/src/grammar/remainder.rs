@@ -36,7 +36,7 @@ pub(crate) fn emit(state: &mut ExpressionBuilder<'_>, dividend: Term, start: usi
     let first = dividend.first as usize;
     let end = dividend.end as usize;
     let mut step = PostfixStep::Binary(BinaryOperator::Modulo);
-    if state.dialect.has(Feature::REMAINDERS) && has_growth(&state.steps[first..end]) {
+    if state.dialect.has_feature(Feature::REMAINDERS) && has_growth(&state.steps[first..end]) {
         let mut depth = state.remainders.take_since(start);
         if depth < REMAINDER_DEPTH_MAX {
             let divisor = Expression { steps: state.steps.split_off(end), formulas: Vec::new() };

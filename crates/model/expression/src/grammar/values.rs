@@ -34,7 +34,7 @@ pub(crate) struct BoundSpans {
 pub(crate) fn values(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(Values, BoundSpans)> {
     let start = input.current_token_start();
     let word = word_ahead(input);
-    let has_lists = input.state.dialect.has(Feature::LISTS);
+    let has_lists = input.state.dialect.has_feature(Feature::LISTS);
     let values = if has_lists && rest(input).starts_with('[') {
         list(input)?
     } else if has_lists && LIST_WORDS.contains(&word) && input.state.scope.resolve(word).is_none() {
@@ -51,7 +51,7 @@ pub(crate) fn values(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(
 
 fn range(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(Values, BoundSpans)> {
     let start = input.current_token_start();
-    if input.state.dialect.has(Feature::ANALYSIS) && rest(input).starts_with("..") {
+    if input.state.dialect.has_feature(Feature::ANALYSIS) && rest(input).starts_with("..") {
         let message = "this range needs a start; only the one variable of `integral`, `sum` and `product` may go without";
         return fail_because(ErrorCause::Explained, start..start + "..".len(), message.to_owned());
     }
@@ -60,13 +60,13 @@ fn range(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(Values, Boun
     let dots = if includes_end { "..=" } else { ".." };
     let dots_start = input.current_token_start();
     require_because(input, dots, ErrorCause::InHeader, "an operator, `..` or `..=`")?;
-    if input.state.dialect.has(Feature::OPEN_RANGES) && is_open_end(input, rest(input)) {
+    if input.state.dialect.has_feature(Feature::OPEN_RANGES) && is_open_end(input, rest(input)) {
         let span = dots_start..dots_start + dots.len();
         if includes_end {
             return fail_because(ErrorCause::Explained, span, END_IS_MISSING.to_owned());
         }
         if !may_be_open {
-            let message = if input.state.dialect.has(Feature::ANALYSIS) {
+            let message = if input.state.dialect.has_feature(Feature::ANALYSIS) {
                 "this range needs an end; only the first variable of `for`, `find`, `first`, `exists` and `all`, and \
                  the one variable of `integral`, `sum` and `product`, may go without"
             } else {

@@ -55,7 +55,7 @@ pub(super) fn add_hint(text: &str, dialect: Dialect, bound: &[&str], error: Pars
     if precision::is_requested(text, bound, &error) {
         return ParseError { message: format!("{}; {}", error.message, precision::REMEDY), ..error };
     }
-    let has_analysis = dialect.has(Feature::ANALYSIS);
+    let has_analysis = dialect.has_feature(Feature::ANALYSIS);
     let of_analysis = analysis::name_remedy(text, bound, &error).filter(|_| has_analysis);
     if let Some(remedy) = of_analysis.or_else(|| names::name_remedy(text, bound, &error)) {
         return ParseError { message: format!("{}; {}", error.message, bounded(remedy)), ..error };

@@ -13,7 +13,7 @@ impl Scan {
     /// Returns whether this is a search that is far if it has so many positions.
     #[must_use]
     pub fn is_far_with(&self, positions: u128) -> bool {
-        self.dialect.has(Feature::FAR_ENDS)
+        self.dialect.has_feature(Feature::FAR_ENDS)
             && match self.goal {
                 Goal::Holds => positions > NEAR_POSITIONS_MAX,
                 Goal::Find => positions > COUNTED_POSITIONS_MAX,

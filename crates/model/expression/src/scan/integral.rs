@@ -93,12 +93,14 @@ impl SlotSets {
                 (PostfixStep::Variable(Slot(slot)), _) => {
                     self.0.get(*slot as usize).copied().unwrap_or(NumberSet::Reals)
                 }
-                (PostfixStep::Call(Function::Binomial), [n, k]) if self.1.has(Feature::GENERAL_BINOMIALS) => {
+                (PostfixStep::Call(Function::Binomial), [n, k])
+                    if self.1.has_feature(Feature::GENERAL_BINOMIALS) =>
+                {
                     NumberSet::Integers.max(*n).max(*k)
                 }
                 (PostfixStep::Negate, [operand]) => NumberSet::Integers.max(*operand),
                 (PostfixStep::Binary(BinaryOperator::Power), [_, NumberSet::Integers])
-                    if self.1.has(Feature::ALTERNATING_SIGNS)
+                    if self.1.has_feature(Feature::ALTERNATING_SIGNS)
                         && has_base_minus_one(&expression.steps()[..index]) =>
                 {
                     NumberSet::Integers

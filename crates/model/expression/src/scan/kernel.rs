@@ -78,7 +78,7 @@ impl Scan {
     pub fn kernel_obstacle(&self) -> Option<KernelObstacle> {
         let has_range = |values: &Values| matches!(values, Values::Range { .. } | Values::Open { .. });
         let constants = SlotSets::of_constants(&self.constants, &fold_constants(&self.constants));
-        let takes_fractions = self.dialect.has(Feature::KERNEL_FRACTIONS) && !self.has_real_terms();
+        let takes_fractions = self.dialect.has_feature(Feature::KERNEL_FRACTIONS) && !self.has_real_terms();
         Some(if self.header.recurrence.is_some() {
             KernelObstacle::Recurrence
         } else if self.running.is_some() {

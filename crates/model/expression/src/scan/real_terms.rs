@@ -12,7 +12,7 @@ impl Scan {
     /// Returns whether the filter or the body has real terms. It is false in the dialects whose routines have none.
     #[must_use]
     pub fn has_real_terms(&self) -> bool {
-        if !self.dialect.has(Feature::REAL_TERMS) || self.header.recurrence.is_some() {
+        if !self.dialect.has_feature(Feature::REAL_TERMS) || self.header.recurrence.is_some() {
             return false;
         }
         let constants = SlotSets::in_dialect(&self.constants, self.dialect).0;
@@ -31,7 +31,7 @@ impl Scan {
                 && !running.has_integer_terms()
                 && running.variable + 1 == self.header.variables.len()
         };
-        self.dialect.has(Feature::REAL_TERMS)
+        self.dialect.has_feature(Feature::REAL_TERMS)
             && !self.has_fractions
             && self.goal != Goal::Product
             && self.running.as_ref().is_some_and(is_enclosed)
@@ -54,7 +54,7 @@ impl Scan {
         };
         let has_routine = self.header.recurrence.is_none() && self.running.as_ref().is_none_or(has_columns);
         let is_extreme = matches!(self.goal, Goal::Min | Goal::Max);
-        self.dialect.has(Feature::REAL_TERMS) && self.has_fractions && is_extreme && has_routine
+        self.dialect.has_feature(Feature::REAL_TERMS) && self.has_fractions && is_extreme && has_routine
     }
 
     /// Returns whether a leading `let` may be neither an integer nor a fraction.

@@ -58,7 +58,7 @@ impl PlainStatement<'_> {
         let side = |own, other| {
             let other = Expression { steps: expression.term(other).to_vec(), formulas: Vec::new() };
             let is_simple =
-                !self.dialect.has(Feature::REQUESTED_SCANS) || !has_reducer(vec![&other], |_| true);
+                !self.dialect.has_feature(Feature::REQUESTED_SCANS) || !has_reducer(vec![&other], |_| true);
             let has_floor = || !has_analysis(self.constants.iter().chain([&other]).collect());
             self.reducer(expression.term(own))
                 .filter(|scan| is_simple && scan.search.is_none() && has_floor())
@@ -86,7 +86,7 @@ impl PlainStatement<'_> {
     /// Returns the scan for `steps` if they are one reducer that a plan cuts from its text.
     fn reducer(&self, steps: &[PostfixStep]) -> Option<Scan> {
         self.long_reducer(steps)
-            .filter(|scan| !self.dialect.has(Feature::REQUESTED_SCANS) || scan.is_static())
+            .filter(|scan| !self.dialect.has_feature(Feature::REQUESTED_SCANS) || scan.is_static())
     }
 
     /// Returns the scan for `steps` if they are one reducer that is worth sharing.
@@ -97,7 +97,9 @@ impl PlainStatement<'_> {
             Reducer::Count => 1,
             Reducer::Sum | Reducer::Min | Reducer::Max => POINTS_MIN,
             Reducer::Product => PRODUCT_POINTS_MIN,
-            Reducer::Exists | Reducer::All | Reducer::First if self.dialect.has(Feature::SHARED_SEARCHES) => {
+            Reducer::Exists | Reducer::All | Reducer::First
+                if self.dialect.has_feature(Feature::SHARED_SEARCHES) =>
+            {
                 POINTS_MIN
             }
             _ => return None,

@@ -105,7 +105,7 @@ impl Scan {
     pub fn table_reads(&self, own: Option<TableKind>) -> Vec<TableRead<'_>> {
         let nexts = self.header.recurrence.iter().flat_map(|recurrence| &recurrence.nexts);
         let others = self.header.filter.iter().chain(nexts.clone());
-        if !self.dialect.has(Feature::TABLES) || self.body.written_out(others, STEPS_MAX).is_none() {
+        if !self.dialect.has_feature(Feature::TABLES) || self.body.written_out(others, STEPS_MAX).is_none() {
             return Vec::new();
         }
         let mut search = TableSearch::default();

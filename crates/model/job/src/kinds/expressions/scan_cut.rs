@@ -150,7 +150,7 @@ fn default_tasks(weighted_positions: u128, statement: &ScanText, dialect: Dialec
         tasks_of(NESTED_TASK_POSITIONS).max(LOOPING_TASKS_MIN)
     } else if statement.has_loops(dialect) {
         tasks_of(TASK_POSITIONS).max(LOOPING_TASKS_MIN)
-    } else if dialect.has(Feature::LONG_SIEVED_TASKS)
+    } else if dialect.has_feature(Feature::LONG_SIEVED_TASKS)
         && let Some(task_positions) =
             statement.words().filter_map(|word| sieved_task_positions(word, dialect)).max()
     {
