@@ -14,7 +14,6 @@ use job::answers::Version;
 /// The behaviour of one version of answers, where versions differ.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each flag guards its own step")]
-#[allow(dead_code)]
 pub struct Choices {
     /// Only for other crates, which have their own choices.
     pub(crate) version: Version,
@@ -319,8 +318,13 @@ impl Choices {
     /// Returns the choices of the first version with the dialect of `scan`. They may be older than those of its task: a
     /// range in a batch has the basic dialect in every version.
     pub(crate) fn of_scan(scan: &Scan) -> &'static Self {
-        let earlier = [&FIRST, &FOURTH, &SEVENTH, &EIGHTH];
-        earlier.into_iter().find(|row| row.dialect() == scan.dialect).unwrap_or(&NINTH)
+        match scan.dialect {
+            Dialect::Basic => &FIRST,
+            Dialect::Forms => &FOURTH,
+            Dialect::Searches => &SEVENTH,
+            Dialect::Analysis => &EIGHTH,
+            Dialect::Ninth => &NINTH,
+        }
     }
 
     /// Returns the grammar of statements.
