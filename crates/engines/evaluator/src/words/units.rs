@@ -3,7 +3,7 @@
 //! A unit is about a nanosecond for a typical argument. A cost depends on the size of the arguments alone, so the worst
 //! argument takes longer: a product of two primes of 32 bits about ten times as long as it is charged.
 
-use expression::Function;
+use expression::{Function, function::WordCost};
 
 /// The cost of a literal, a variable, an operator, a comparison, a connective, and of entering a form.
 pub const STEP_UNITS: u64 = 10;
@@ -32,35 +32,18 @@ pub fn call_units(function: Function, bits: u32) -> u64 {
     let bits = bits.min(u128::BITS);
     let word_bits = u64::from(bits.min(u64::BITS));
     let further_bits = u64::from(bits) - word_bits;
-    let extra = match function {
-        Function::Sqrt
-        | Function::Isqrt
-        | Function::DigitSum
-        | Function::PrimePi
-        | Function::Prime
-        | Function::Partitions => 10 + further_bits / 2,
-        Function::Gcd | Function::Lcm | Function::Jacobi | Function::Kronecker => {
-            10 + 2 * word_bits + 8 * further_bits
-        }
-        // These loop up to their argument, and overflow within 200 turns.
-        Function::Factorial | Function::Fib => 1 << word_bits.min(7),
-        Function::Binomial => 4 << word_bits.min(7),
-        Function::PowMod => 30 + 6 * word_bits + 40 * further_bits,
+    let extra = match function.row().word_cost {
+        WordCost::Step => 0,
+        WordCost::Short => 10 + further_bits / 2,
+        WordCost::Divisions => 10 + 2 * word_bits + 8 * further_bits,
+        WordCost::Loop(turn_units) => turn_units << word_bits.min(7),
+        WordCost::ModularPower => 30 + 6 * word_bits + 40 * further_bits,
         // Pollard's method takes about the fourth root of the argument.
-        Function::Totient
-        | Function::Sigma
-        | Function::DivisorCount
-        | Function::Moebius
-        | Function::Omega
-        | Function::BigOmega => 20 + 4 * word_bits + (1 << (word_bits / 4)),
-        Function::NextPrime | Function::PreviousPrime => 4 * is_prime_units(bits),
-        Function::MultiplicativeOrder => {
-            2 * call_units(Function::Totient, bits) + 6 * call_units(Function::PowMod, bits)
-        }
-        Function::Iroot => 60 + further_bits,
-        Function::Ilog | Function::Valuation => 10 + word_bits / 2 + 2 * further_bits,
-        Function::DigitSumBase => 10 + 2 * word_bits + 8 * further_bits,
-        _ => 0,
+        WordCost::Factoring => 20 + 4 * word_bits + (1 << (word_bits / 4)),
+        WordCost::PrimeSearch => 4 * is_prime_units(bits),
+        WordCost::Order => 2 * call_units(Function::Totient, bits) + 6 * call_units(Function::PowMod, bits),
+        WordCost::Root => 60 + further_bits,
+        WordCost::Powers => 10 + word_bits / 2 + 2 * further_bits,
     };
     STEP_UNITS + extra
 }

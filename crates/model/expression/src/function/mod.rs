@@ -1,8 +1,8 @@
 //! Describes each function of the language in one row: its name, arguments, first dialect, properties, cost and help.
 //!
 //! `table.rs` has the rows of the built-in functions, and [`library`] those of the functions that a formula defines. The
-//! engines hold only the implementations. A flat cost stands in the row. A cost that is a formula of the operands' sizes
-//! stands beside its implementation, as does a bound on the value.
+//! engines hold only the implementations. An algorithm for long numbers charges for its own steps, and a bound on the
+//! value stands beside the code that relies on it.
 //!
 //! Plans, checksums and counted work depend on the rows. So only the help of a released function may change.
 
@@ -19,7 +19,7 @@ pub(crate) use self::{
     table::{IS_POWER, IS_PRIME, IS_SQUARE},
 };
 pub use self::{
-    row::{FunctionRow, Gives, Takes},
+    row::{FunctionRow, Gives, Takes, WordCost},
     table::Function,
 };
 use crate::Dialect;

@@ -25,6 +25,7 @@ pub struct FunctionRow {
     pub(crate) is_long: bool,
     /// Whether `%` may compute only its remainder, as a [`DividendPart`](crate::DividendPart).
     pub(crate) is_modular: bool,
+    pub word_cost: WordCost,
     /// The cost of evaluating an elementary function at both ends of an interval, as a factor of a cost that grows with
     /// the precision. The factors were measured with MPFR at 10^2 to 10^5 bits.
     pub interval_cost: u64,
@@ -62,6 +63,29 @@ pub enum Gives {
     /// A real or complex number that is mostly not exact, even for integers.
     Real,
     Truth,
+}
+
+/// What a call costs if its arguments fit 128 bits. The evaluator's `words::call_units` turns that into units of work.
+#[derive(Debug, Clone, Copy)]
+pub enum WordCost {
+    /// As much as an operator.
+    Step,
+    /// A few instructions, or reading a table.
+    Short,
+    /// About one division for each bit, as in Euclid's algorithm.
+    Divisions,
+    /// A loop up to the argument, with this many units for each turn. It overflows within 200 turns.
+    Loop(u64),
+    ModularPower,
+    Factoring,
+    /// A few tests of primality.
+    PrimeSearch,
+    /// Factoring twice, and some modular powers.
+    Order,
+    /// Estimating a root, and correcting it.
+    Root,
+    /// Going through the powers of a base.
+    Powers,
 }
 
 /// How many arguments a call is written with.
@@ -117,6 +141,7 @@ pub(super) const fn row(
         is_tabulated: false,
         is_long: false,
         is_modular: false,
+        word_cost: WordCost::Step,
         interval_cost: 3,
         is_quick_in_lanes: false,
         kernel_weight: None,
@@ -156,6 +181,10 @@ impl FunctionRow {
 
     pub(super) const fn modular(self) -> Self {
         Self { is_modular: true, ..self }
+    }
+
+    pub(super) const fn cost(self, word_cost: WordCost) -> Self {
+        Self { word_cost, ..self }
     }
 
     pub(super) const fn interval_cost(self, interval_cost: u64) -> Self {

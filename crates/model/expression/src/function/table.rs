@@ -12,6 +12,7 @@ use super::{
         Gives::{Argument, Fraction, Integer, Natural, Real, Truth},
         Takes::{Fractions, Integers, Numbers},
         Topic::{Arithmetic, Elementary, Primes, Special, Trigonometry},
+        WordCost::{Divisions, Factoring, Loop, ModularPower, Order, Powers, PrimeSearch, Root, Short},
         row,
     },
 };
@@ -39,7 +40,7 @@ macro_rules! functions {
 }
 
 functions! {
-    Sqrt = row("sqrt", 1, Basic, Numbers, Real).in_balls()
+    Sqrt = row("sqrt", 1, Basic, Numbers, Real).cost(Short).in_balls()
         .help(Elementary, 1, "sqrt(x)", "The square root. For that of a negative number, write `x + 0*i`.")
         .example("sqrt(2)", "1.41421356…"),
     Root = row("root", 2, Basic, Numbers, Real).in_balls()
@@ -93,57 +94,57 @@ functions! {
     Ceil = row("ceil", 1, Basic, Numbers, Integer).quick_in_lanes().kernel(0)
         .help(Elementary, 8, "ceil(x)", "Rounds up (the ceiling).")
         .example("ceil(pi)", "4"),
-    Gcd = row("gcd", 2, Basic, Integers, Natural).folded().kernel(0)
+    Gcd = row("gcd", 2, Basic, Integers, Natural).cost(Divisions).folded().kernel(0)
         .help(Arithmetic, 1, "gcd(a, b, ...)", "The greatest common divisor.")
         .example("gcd(84, 120)", "12"),
-    Lcm = row("lcm", 2, Basic, Integers, Natural).folded().kernel(0)
+    Lcm = row("lcm", 2, Basic, Integers, Natural).cost(Divisions).folded().kernel(0)
         .help(Arithmetic, 2, "lcm(a, b, ...)", "The least common multiple.")
         .example("lcm(4, 6, 10)", "60"),
-    Factorial = row("factorial", 1, Basic, Integers, Natural).long().modular()
+    Factorial = row("factorial", 1, Basic, Integers, Natural).cost(Loop(1)).long().modular()
         .help(Arithmetic, 7, "factorial(n), n!", "The product of the numbers from 1 to n.")
         .example("10!", "3628800"),
-    Binomial = row("binomial", 2, Basic, Integers, Integer).long()
+    Binomial = row("binomial", 2, Basic, Integers, Integer).cost(Loop(4)).long()
         .help(Arithmetic, 8, "binomial(n, k)",
             "The binomial coefficient, n choose k. It also takes real and complex numbers.")
         .example("binomial(10, 3)", "120"),
-    PowMod = row("powmod", 3, Basic, Integers, Natural).kernel(0)
+    PowMod = row("powmod", 3, Basic, Integers, Natural).cost(ModularPower).kernel(0)
         .help(Arithmetic, 3, "powmod(a, b, m)",
             "a to the power b, modulo m. The exponent -1 gives the modular inverse.")
         .example("powmod(2, -1, 7)", "4"),
-    Fib = row("fib", 1, Basic, Integers, Integer).long().modular()
+    Fib = row("fib", 1, Basic, Integers, Integer).cost(Loop(1)).long().modular()
         .help(Arithmetic, 9, "fib(n)", "The n-th Fibonacci number.")
         .example("fib(50)", "12586269025"),
     Zeta = row("zeta", 1, Basic, Numbers, Real)
         .help(Special, 5, "zeta(s), zeta(s, a)", "Riemann's zeta function, or that of Hurwitz.")
         .example("zeta(3)", "1.20205690…"),
-    Totient = row("totient", 1, Forms, Integers, Natural).sieved().kernel(0)
+    Totient = row("totient", 1, Forms, Integers, Natural).cost(Factoring).sieved().kernel(0)
         .help(Primes, 8, "totient(n)",
             "Euler's phi function: how many numbers up to n have no factor in common with it.")
         .example("totient(100)", "40"),
-    Sigma = row("sigma", 2, Forms, Integers, Fraction).second_is_one().sieved().kernel(0)
+    Sigma = row("sigma", 2, Forms, Integers, Fraction).cost(Factoring).second_is_one().sieved().kernel(0)
         .help(Primes, 6, "sigma(n), sigma(n, k)", "The sum of the divisors of n, or of their k-th powers.")
         .example("sigma(6, 2)", "50"),
-    DivisorCount = row("divisor_count", 1, Forms, Integers, Natural).sieved().kernel(0)
+    DivisorCount = row("divisor_count", 1, Forms, Integers, Natural).cost(Factoring).sieved().kernel(0)
         .help(Primes, 7, "divisor_count(n)", "The number of divisors of n (tau).")
         .example("divisor_count(360)", "24"),
-    Moebius = row("moebius", 1, Forms, Integers, Integer).sieved().kernel(0)
+    Moebius = row("moebius", 1, Forms, Integers, Integer).cost(Factoring).sieved().kernel(0)
         .help(Primes, 9, "moebius(n)", "The Möbius function (mu).")
         .example("moebius(30)", "-1"),
-    NextPrime = row("next_prime", 1, Forms, Integers, Natural).sieved().kernel(0)
+    NextPrime = row("next_prime", 1, Forms, Integers, Natural).cost(PrimeSearch).sieved().kernel(0)
         .help(Primes, 4, "next_prime(n)", "The smallest prime above n.")
         .example("next_prime(100)", "101"),
-    PrimePi = row("prime_pi", 1, Forms, Numbers, Natural)
+    PrimePi = row("prime_pi", 1, Forms, Numbers, Natural).cost(Short)
         .help(Primes, 3, "prime_pi(x)", "The number of primes up to x.")
         .example("prime_pi(10^6)", "78498"),
-    Isqrt = row("isqrt", 1, Forms, Integers, Natural).quick_in_lanes().kernel(0)
+    Isqrt = row("isqrt", 1, Forms, Integers, Natural).cost(Short).quick_in_lanes().kernel(0)
         .help(Arithmetic, 14, "isqrt(n)", "The square root, rounded down.")
         .example("isqrt(99)", "9"),
-    Jacobi = row("jacobi", 2, Forms, Integers, Integer).kernel(0)
+    Jacobi = row("jacobi", 2, Forms, Integers, Integer).cost(Divisions).kernel(0)
         .help(Arithmetic, 5, "jacobi(a, n)",
             "The Jacobi symbol, for odd positive n. For a prime, it is the Legendre symbol.")
         .example("jacobi(2, 7)", "1"),
     /// The sum of the decimal digits of the magnitude.
-    DigitSum = row("digit_sum", 1, Forms, Integers, Natural).kernel(0).quick_in_kernels()
+    DigitSum = row("digit_sum", 1, Forms, Integers, Natural).cost(Short).kernel(0).quick_in_kernels()
         .help(Arithmetic, 17, "digit_sum(n), digit_sum(n, base)", "The sum of the digits.")
         .example("digit_sum(2^100)", "115"),
     Bernoulli = row("bernoulli", 1, Forms, Integers, Fraction).tabulated()
@@ -180,20 +181,20 @@ functions! {
     Agm = row("agm", 2, Forms, Numbers, Real)
         .help(Special, 19, "agm(a, b)", "The arithmetic-geometric mean.")
         .example("agm(1, sqrt(2))", "1.19814023…"),
-    Prime = row("prime", 1, Searches, Integers, Natural)
+    Prime = row("prime", 1, Searches, Integers, Natural).cost(Short)
         .help(Primes, 2, "prime(n)", "The n-th prime. The first is 2.")
         .example("prime(1000)", "7919"),
-    PreviousPrime = row("previous_prime", 1, Searches, Integers, Natural).sieved().kernel(8)
+    PreviousPrime = row("previous_prime", 1, Searches, Integers, Natural).cost(PrimeSearch).sieved().kernel(8)
         .help(Primes, 5, "previous_prime(n)", "The largest prime below n.")
         .example("previous_prime(100)", "97"),
-    Omega = row("omega", 1, Searches, Integers, Natural).sieved().kernel(8)
+    Omega = row("omega", 1, Searches, Integers, Natural).cost(Factoring).sieved().kernel(8)
         .help(Primes, 10, "omega(n)", "The number of different prime factors.")
         .example("omega(12)", "2"),
-    BigOmega = row("big_omega", 1, Searches, Integers, Natural).sieved().kernel(8)
+    BigOmega = row("big_omega", 1, Searches, Integers, Natural).cost(Factoring).sieved().kernel(8)
         .help(Primes, 11, "big_omega(n)", "The number of prime factors, each as often as it divides.")
         .example("big_omega(12)", "3"),
     /// How often p divides the numerator of x, less how often it divides the denominator.
-    Valuation = row("valuation", 2, Searches, Fractions, Integer).kernel(8)
+    Valuation = row("valuation", 2, Searches, Fractions, Integer).cost(Powers).kernel(8)
         .help(Primes, 12, "valuation(x, p)", "The exponent of p in the integer or fraction x.")
         .example("valuation(3/8, 2)", "-3"),
     Numerator = row("numerator", 1, Searches, Fractions, Integer).kernel(0)
@@ -202,23 +203,23 @@ functions! {
     Denominator = row("denominator", 1, Searches, Fractions, Natural).kernel(0)
         .help(Arithmetic, 19, "denominator(x)", "The denominator of a fraction in lowest terms.")
         .example("denominator(-6/4)", "2"),
-    MultiplicativeOrder = row("multiplicative_order", 2, Searches, Integers, Natural)
+    MultiplicativeOrder = row("multiplicative_order", 2, Searches, Integers, Natural).cost(Order)
         .help(Arithmetic, 4, "multiplicative_order(a, m)", "The least positive k for which a^k is 1 modulo m.")
         .example("multiplicative_order(10, 7)", "6"),
-    Kronecker = row("kronecker", 2, Searches, Integers, Integer).kernel(8)
+    Kronecker = row("kronecker", 2, Searches, Integers, Integer).cost(Divisions).kernel(8)
         .help(Arithmetic, 6, "kronecker(a, n)", "The Kronecker symbol, for all integers.")
         .example("kronecker(5, 8)", "-1"),
-    Partitions = row("partitions", 1, Searches, Integers, Natural).tabulated()
+    Partitions = row("partitions", 1, Searches, Integers, Natural).cost(Short).tabulated()
         .help(Arithmetic, 11, "partitions(n)", "The number of partitions of n.")
         .example("partitions(100)", "190569292"),
-    Iroot = row("iroot", 2, Searches, Integers, Integer).kernel(8)
+    Iroot = row("iroot", 2, Searches, Integers, Integer).cost(Root).kernel(8)
         .help(Arithmetic, 15, "iroot(n, k)", "The k-th root, rounded down.")
         .example("iroot(1000, 4)", "5"),
-    Ilog = row("ilog", 2, Searches, Integers, Integer).kernel(8)
+    Ilog = row("ilog", 2, Searches, Integers, Integer).cost(Powers).kernel(8)
         .help(Arithmetic, 16, "ilog(n, base)", "The logarithm, rounded down.")
         .example("ilog(999, 10)", "2"),
     /// `digit_sum(n, base)`.
-    DigitSumBase = row("digit_sum", 2, Searches, Integers, Natural).kernel(8),
+    DigitSumBase = row("digit_sum", 2, Searches, Integers, Natural).cost(Divisions).kernel(8),
     Re = row("re", 1, Analysis, Numbers, Real).analytic()
         .help(Elementary, 10, "re(z)", "The real part.")
         .example("re((2 + i)^2)", "3"),
