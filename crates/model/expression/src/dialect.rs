@@ -78,7 +78,7 @@ impl Dialect {
 
     /// Returns the first dialect from this one on that has `feature`.
     #[must_use]
-    pub fn with(self, feature: Feature) -> Self {
+    pub fn with_feature(self, feature: Feature) -> Self {
         self.max(feature.0)
     }
 

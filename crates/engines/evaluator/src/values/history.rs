@@ -6,15 +6,15 @@ use job::expressions::{Message, RefusalKind, Words};
 use rug::{Integer, Rational};
 use wire::limits::EXACT_HELD_BITS_MAX;
 
-use super::{exact_function, relation::Relation, term::StepCosts, value::StackValue};
+use super::{exact_function, relation::Relation, value::StackValue};
 use crate::{
     budget::work::{EvalStop, WorkBudget, bits, malformed, refuse, shown},
     choices::{Agreement, BinomialDomain, MemoryLimit, ZetaDomain},
     reals::enclosed::unsettled,
 };
 
-/// A step has a small base cost, to which each operation adds a cost for the sizes of its operands. Logic is free.
-pub(super) const COSTS_BY_SIZE: StepCosts = StepCosts { are_flat: false, step_units: 5, logic_units: 0 };
+/// Under [`Costs::BySize`](crate::choices::Costs::BySize), each operation adds a cost for the sizes of its operands to this.
+pub(super) const STEP_UNITS: u64 = 5;
 
 /// Enforces [`MemoryLimit::PerSide`], and does nothing under another limit.
 #[derive(Debug)]

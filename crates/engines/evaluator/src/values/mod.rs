@@ -28,7 +28,7 @@ pub(crate) mod closed;
 pub(crate) mod digits;
 pub(crate) mod exact_function;
 pub(crate) mod fixed;
-pub(crate) mod history;
+mod history;
 mod long;
 pub(crate) mod predicate;
 pub(crate) mod quick;

@@ -62,11 +62,9 @@ pub(crate) struct Arithmetic<'c> {
 pub(crate) struct StepCosts {
     /// Whether small integers take the shortcuts of [`words`] and `wide`, at flat costs.
     pub(crate) are_flat: bool,
-    pub(super) step_units: u64,
-    pub(super) logic_units: u64,
+    step_units: u64,
+    logic_units: u64,
 }
-
-const FLAT_COSTS: StepCosts = StepCosts { are_flat: true, step_units: STEP_UNITS, logic_units: STEP_UNITS };
 
 impl<'c> Arithmetic<'c> {
     pub(crate) fn new(rules: AnswerRules, mut work: WorkBudget<'c>) -> Self {
@@ -85,8 +83,8 @@ impl<'c> Arithmetic<'c> {
         work.methods.doubts_boundaries = rules.choices.doubts_boundaries;
         work.ranks = rules.choices.continues_ranks.then(RankAccount::default);
         let costs = match rules.choices.costs {
-            Costs::Flat => FLAT_COSTS,
-            Costs::BySize => history::COSTS_BY_SIZE,
+            Costs::Flat => StepCosts { are_flat: true, step_units: STEP_UNITS, logic_units: STEP_UNITS },
+            Costs::BySize => StepCosts { are_flat: false, step_units: history::STEP_UNITS, logic_units: 0 },
         };
         let side_memory = SideMemory::new(rules.choices.memory_limit);
         Self { work, rules, limits, sharing: Sharing::new(limits), costs, side_memory }

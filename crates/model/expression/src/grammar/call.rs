@@ -33,7 +33,7 @@ enum CalleeKind {
 impl Callee {
     /// The basic dialect also resolves the names of the next dialect, to say that it lacks them.
     pub(crate) fn resolve(name: &str, dialect: Dialect) -> Option<Self> {
-        let dialect = dialect.with(Feature::FORMS);
+        let dialect = dialect.with_feature(Feature::FORMS);
         let test = |row: &'static FunctionRow, formula| {
             (row.name == name && dialect.includes(row.since))
                 .then_some(Self { row, kind: CalleeKind::Test(formula) })

@@ -412,7 +412,7 @@ impl<'s> Rewriter<'s> {
         let constants = self.scan.constants.clone();
         let is_sum = reducer == Reducer::Sum;
         let has_fractions = is_sum
-            && SlotSets::in_dialect(&constants, self.scan.dialect.with(Feature::ALTERNATING_SIGNS))
+            && SlotSets::in_dialect(&constants, self.scan.dialect.with_feature(Feature::ALTERNATING_SIGNS))
                 .of_body(&header, &body)
                 == NumberSet::Reals;
         let goal = if is_sum { Goal::Sum } else { Goal::Count };

@@ -123,7 +123,7 @@ impl ScanText {
     #[must_use]
     pub fn scan(&self, dialect: Dialect) -> Option<&Scan> {
         self.cached(dialect)
-            .get_or_init(|| parse_scan(self.text(), dialect.with(Feature::FORMS)).ok().flatten())
+            .get_or_init(|| parse_scan(self.text(), dialect.with_feature(Feature::FORMS)).ok().flatten())
             .as_ref()
     }
 
