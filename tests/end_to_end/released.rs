@@ -24,6 +24,8 @@ fn every_released_ledger_verifies_with_the_root_that_it_had() {
         ("4d0b393", "coordinator", "a92b546ef784803fad87cd7b2863deed0a134c773732e7fde7c164f32fa5ce48"),
         ("4d0b393", "member", "3854af45a0baddb9053ca0b97f7bf1b75a3ec86b3768d1277be983030f764f59"),
         ("fec40a2", "peer", "74bd7245f435fc8755841ec19e8d6ff8e36eeb84e87542897d568990fb872a5d"),
+        ("7cd7bf7", "peer", "a4d10005233452d2577b8cefbceac5aca5e7d61492d35223dabfb80dc993d714"),
+        ("f0e577a", "peer", "132704342f854416a8f5b8f123a702671dd9543e09b1159e18959713a243f36b"),
     ] {
         let folder = tempfile::tempdir().expect("a temporary folder");
         unpack(release, folder.path());
@@ -81,9 +83,28 @@ fn a_worker_joins_with_its_released_state_and_keeps_its_key() {
 
 #[test]
 fn a_released_peer_knows_its_cluster() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    unpack("fec40a2", folder.path());
-    let state = PeerState::read(&folder.path().join("fec40a2/peer")).expect("readable").expect("a peer");
-    assert_eq!(state.cluster.short(), "48aa8c09");
-    assert_eq!(state.addresses.split(',').count(), 4);
+    for (release, cluster, peers) in
+        [("fec40a2", "48aa8c09", 4), ("7cd7bf7", "0d076a6d", 3), ("f0e577a", "c920a3f3", 3)]
+    {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        unpack(release, folder.path());
+        let state_dir = folder.path().join(release).join("peer");
+        let state = PeerState::read(&state_dir).expect("readable").expect("a peer");
+        assert_eq!(state.cluster.short(), cluster);
+        assert_eq!(state.addresses.split(',').count(), peers, "{release}");
+    }
+}
+
+#[test]
+fn a_recheck_gives_the_outcomes_that_each_release_signed() {
+    for (release, jobs) in [("7cd7bf7", ["analysis", "searches"]), ("f0e577a", ["closed-form", "statements"])]
+    {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        unpack(release, folder.path());
+        for job in jobs {
+            let certificate = folder.path().join(format!("{release}/certificates/{job}.quorate"));
+            let said = succeeds(&run(command("coordinator").args(["verify", "--recheck"]).arg(certificate)));
+            assert!(said.contains("gave the same digest"), "{release} {job}: {said}");
+        }
+    }
 }
