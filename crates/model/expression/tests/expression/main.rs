@@ -4,6 +4,7 @@ mod analysis;
 mod continuations;
 mod definitions;
 mod forms;
+mod functions;
 mod guide;
 mod job_names;
 mod left_out_ends;
