@@ -99,7 +99,7 @@ pub(crate) struct Denial {
 }
 
 /// Multiplies the budget for enclosures of a high precision, if many digits are compared. All other work keeps the plain
-/// budget. So the digits do not change when a statement of integers is refused or becomes a scan.
+/// budget. So the number of digits does not affect whether a statement of integers is refused or becomes a scan.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BudgetGrowth {
     pub(crate) factor: u64,

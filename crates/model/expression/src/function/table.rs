@@ -30,6 +30,7 @@ macro_rules! functions {
 
         pub(super) const BUILT_IN: &[Function] = &[$(Function::$function),*];
 
+        #[inline]
         pub(super) fn row_of(function: Function) -> &'static FunctionRow {
             match function {
                 $(Function::$function => &const { $row },)*
