@@ -80,6 +80,11 @@ impl Version {
         self >= Self::Ninth
     }
 
+    /// In versions 1 to 8 the budget for real numbers does not grow with the compared digits.
+    pub(crate) fn grows_budgets(self) -> bool {
+        self >= Self::Ninth
+    }
+
     /// In versions 1 to 8 no task looks for a counterexample beyond the point at which a `for` is refused.
     pub(crate) fn looks_beyond_refusals(self) -> bool {
         self >= Self::Ninth

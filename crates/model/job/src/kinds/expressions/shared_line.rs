@@ -21,7 +21,7 @@ pub const AGREE_DIGITS_DEFAULT: u32 = 100;
 #[must_use]
 pub fn budget_growth(agree_digits: u32, answers: Version) -> u64 {
     const GROWTH_MAX: u64 = 200;
-    if answers < Version::Ninth {
+    if !answers.grows_budgets() {
         return 1;
     }
     let digits = u64::from(agree_digits);
