@@ -74,12 +74,6 @@ impl Version {
         self >= Self::Ninth
     }
 
-    /// In versions 1 to 8 a false comparison with a reducer tells its value only if a plan cuts it from its text.
-    #[must_use]
-    pub fn tells_compared_reducers(self) -> bool {
-        self >= Self::Ninth
-    }
-
     /// In versions 1 to 8 the budget for real numbers does not grow with the compared digits.
     pub(crate) fn grows_budgets(self) -> bool {
         self >= Self::Ninth
