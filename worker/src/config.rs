@@ -5,6 +5,7 @@ use std::{num::NonZeroUsize, path::PathBuf, sync::Arc, time::Duration};
 use cli::known_coordinators::KnownCoordinator;
 use job::drill::{DrillBehaviour, Misbehaviour};
 use screening::machine::cores;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use transport::ConnectionConfig;
 use wire::{
@@ -75,6 +76,8 @@ pub struct WorkerConfig {
     pub connection: ConnectionConfig,
     /// When this is cancelled, the worker finishes its leases, requests no new ones, and then stops.
     pub drain: CancellationToken,
+    /// While this is true, the worker computes nothing. After the sender has closed, the last value stays.
+    pub is_paused: watch::Receiver<bool>,
     /// Whether nothing else runs in this process. All its threads then stay off the cores in quarantine, and not only the
     /// worker's pools.
     pub owns_process: bool,
@@ -119,6 +122,11 @@ pub(crate) fn engines(gpus: &dyn Gpus) -> Vec<EngineIntroduction> {
     let mut engines = gpus.introductions();
     engines.push(EngineIntroduction { engine: Engine::Cpu, device: compute::engine::cpu_name() });
     engines
+}
+
+/// Returns `is_paused` for a worker that nobody can pause.
+pub fn never_paused() -> watch::Receiver<bool> {
+    watch::channel(false).1
 }
 
 pub fn threads_available() -> NonZeroUsize {

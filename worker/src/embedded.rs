@@ -65,6 +65,7 @@ impl EmbeddedWorkers {
             connection: ConnectionConfig::default(),
             persistent: false,
             drain: CancellationToken::new(),
+            is_paused: config::never_paused(),
             owns_process: false,
         };
         let named = |name: String| WorkerConfig { state_dir: self.dir.join(&name), name, ..common.clone() };

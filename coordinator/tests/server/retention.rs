@@ -85,6 +85,7 @@ impl RestartableCluster {
             let config = WorkerConfig {
                 turns: None,
                 drain: CancellationToken::new(),
+                is_paused: worker::config::never_paused(),
                 owns_process: false,
                 coordinator: cluster.token(Role::Worker).into(),
                 state_dir: cluster.folder.path().join(name),

@@ -326,6 +326,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         misbehaviour: arguments.computing.misbehave,
         persistent: true,
         drain: CancellationToken::new(),
+        is_paused: config::never_paused(),
         owns_process: arguments.copies.is_none(),
         connection: ConnectionConfig {
             certificates: certificates.map(CertificateFiles::from),
