@@ -57,6 +57,8 @@ impl Executor {
                             ticket.finish(lane);
                             return Ok(computed);
                         }
+                        // A card that was released for a pause has not failed at the task.
+                        work.control.check().map_err(|_| NotComputed::Cancelled)?;
                         ticket.decline(lane);
                         declined.get_or_insert_with(|| self.placer.meter.enter(WorkRoute::Declined));
                         break;

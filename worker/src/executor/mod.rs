@@ -362,6 +362,9 @@ impl Executor {
         introduced: &[EngineIntroduction],
         connection: &Connection,
     ) {
+        if !leases.is_empty() {
+            self.gpus.reclaim();
+        }
         let mut light = Vec::with_capacity(leases.len());
         let mut questions = Vec::new();
         let mut unqueued = Vec::new();

@@ -91,6 +91,18 @@ pub trait Gpus: fmt::Debug + Send + Sync {
         Ok(())
     }
 
+    /// Ends the cards' processes, also those that compile or compute. The caller must cancel the work that uses them.
+    ///
+    /// This is no failure, and the cards stay in service. No card is opened before [`Gpus::reclaim`].
+    fn release(&self) {}
+
+    /// Lets released cards open at their next use, and failed ones return to service. Each new lease calls it.
+    fn reclaim(&self) {}
+
+    fn is_released(&self) -> bool {
+        false
+    }
+
     /// Returns a receiver that is told whenever a card enters or leaves service.
     fn changes(&self) -> watch::Receiver<()>;
 }

@@ -177,6 +177,11 @@ impl LaneBoard {
         self.rates.set((order.routine, ComputeLane::Card(order.card)), step_s, self.now);
     }
 
+    /// Ends a probe that has measured nothing.
+    pub(super) fn cancel_probe(&mut self, order: &ProbeOrder) {
+        self.probed.remove(&order.card);
+    }
+
     /// Prefers a card that has not computed the task, and then the least busy one.
     pub(super) fn card_for_audit(
         &self,

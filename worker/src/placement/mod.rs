@@ -125,6 +125,13 @@ impl Placer {
     }
 }
 
+/// Waits until the cards are released.
+async fn released(gpus: &dyn Gpus) {
+    while !gpus.is_released() {
+        tokio::time::sleep(REVIEW_INTERVAL).await;
+    }
+}
+
 /// A replica's entry on the board. Dropping it frees the lane.
 #[derive(Debug)]
 pub(crate) struct LaneTicket {
@@ -162,7 +169,13 @@ impl LaneTicket {
             task::spawn(async move {
                 let probe =
                     Probe { gpus: Arc::clone(&gpus), card: order.card, cores_s: order.cores_s, threads };
-                let card_s = probe.task_s(task, formula).await;
+                let card_s = tokio::select! {
+                    card_s = probe.task_s(task, formula) => card_s,
+                    () = released(&*gpus) => None,
+                };
+                if gpus.is_released() {
+                    return placer.board().cancel_probe(&order);
+                }
                 debug!(card = %order.card, card_s, cores_s = order.cores_s, "measured the time of a task");
                 placer.change(&*gpus, |board| board.end_probe(order, card_s));
             });

@@ -102,14 +102,21 @@ impl Probe {
     }
 }
 
-/// Runs blocking work, and cancels it at `deadline`.
+struct CancelOnDrop(Control);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
+}
+
+/// Runs blocking work, and cancels it at `deadline`, or when the future is dropped.
 async fn until<T: Send + 'static>(
     deadline: Instant,
     work: impl FnOnce(&Control) -> Option<T> + Send + 'static,
 ) -> Option<T> {
-    let control = Control::default();
-    let running = control.clone();
+    let control = CancelOnDrop(Control::default());
+    let running = control.0.clone();
     let ended = tokio::time::timeout_at(deadline.into(), task::spawn_blocking(move || work(&running))).await;
-    control.cancel();
     ended.ok()?.ok()?
 }

@@ -39,6 +39,14 @@ pub(crate) enum FailureCause {
     WrongAnswer,
     /// The CPU has refuted a result of a task.
     WrongResult,
+    /// The worker has released the card, which is sound.
+    Released,
+}
+
+impl CardFailure {
+    pub(super) fn released(device: &str) -> Self {
+        Self { cause: FailureCause::Released, message: format!("the worker has released {device}") }
+    }
 }
 
 impl From<GpuError> for CardFailure {
@@ -159,7 +167,7 @@ impl FailureMemory {
 fn suspects(cause: FailureCause, unfinished: &[UnfinishedWork]) -> Vec<CardWork> {
     let was_any_compiling = unfinished.iter().any(|each| each.was_compiling);
     let is_suspect = |each: &&UnfinishedWork| match cause {
-        FailureCause::WrongResult => false,
+        FailureCause::WrongResult | FailureCause::Released => false,
         // A compiler may take all memory.
         FailureCause::Unavailable | FailureCause::Killed => {
             each.was_compiling && matches!(each.work, CardWork::Statement(_))

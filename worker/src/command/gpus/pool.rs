@@ -4,7 +4,7 @@ use std::{
     io,
     ops::Range,
     sync::{
-        Arc, OnceLock,
+        Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
     thread,
@@ -49,6 +49,8 @@ pub(crate) struct GpuPool {
     options: GpuOptions,
     /// Whether the drill has already destroyed a device.
     drilled: AtomicBool,
+    is_released: Mutex<bool>,
+    reclaimed: Condvar,
     /// Tells that a card has entered or left service.
     changes: watch::Sender<()>,
 }
@@ -83,6 +85,7 @@ impl GpuPool {
         }
         let new_slot = |adapter| GpuSlot::new(adapter, self.options, self.changes.clone());
         let slots = self.slots.get_or_init(|| adapters.into_iter().take(CARDS_MAX).map(new_slot).collect());
+        self.wait_while_released();
         thread::scope(|scope| {
             for slot in slots {
                 scope.spawn(move || open_card(slot, admission));
@@ -103,6 +106,7 @@ impl GpuPool {
             let mut delay = FIRST_REOPEN_DELAY;
             let listing = loop {
                 thread::sleep(delay);
+                self.wait_while_released();
                 match single_use::list(&choices, self.options.driving) {
                     Ok(listing) => break listing,
                     Err(_) => delay = REOPEN_DELAY_MAX.min(2 * delay),
@@ -113,6 +117,15 @@ impl GpuPool {
                 Err(error) => warn!(%error, "the worker goes on without GPUs"),
             }
         });
+    }
+
+    fn released(&self) -> MutexGuard<'_, bool> {
+        self.is_released.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Call it before loading a driver, which may wake a card.
+    fn wait_while_released(&self) {
+        drop(self.reclaimed.wait_while(self.released(), |is_released| *is_released));
     }
 
     fn slots(&self) -> impl Iterator<Item = &Arc<GpuSlot>> {
@@ -278,6 +291,24 @@ impl Gpus for GpuPool {
         }
         self.slots().for_each(|slot| slot.mark_stale());
         gpu::shader_cache::clear()
+    }
+
+    fn release(&self) {
+        let mut is_released = self.released();
+        *is_released = true;
+        self.slots().for_each(|slot| slot.release());
+    }
+
+    fn reclaim(&self) {
+        let mut is_released = self.released();
+        if std::mem::take(&mut *is_released) {
+            self.slots().for_each(|slot| slot.reclaim());
+            self.reclaimed.notify_all();
+        }
+    }
+
+    fn is_released(&self) -> bool {
+        *self.released()
     }
 
     fn changes(&self) -> watch::Receiver<()> {

@@ -57,6 +57,7 @@ struct ProcessState {
     /// Why the worker ends the process.
     rejection: Option<CardFailure>,
     failure: Option<CardFailure>,
+    is_released: bool,
     is_reaped: bool,
 }
 
@@ -206,8 +207,17 @@ impl CardProcess {
         drop(self.changed.wait_while(state, |state| state.failure.is_none()));
     }
 
+    /// Ends the process without blaming it. Its callers get [`FailureCause::Released`].
+    pub(super) fn release(&self) {
+        self.state().is_released = true;
+        self.hang_up();
+    }
+
     fn death(&self, status: Option<ExitStatus>) -> CardFailure {
         let device = &self.device;
+        if self.state().is_released {
+            return CardFailure::released(device);
+        }
         let how = status.map_or_else(|| "it is stuck in the kernel".to_owned(), |status| status.to_string());
         if status.is_some_and(was_killed) {
             let message =

@@ -5,7 +5,7 @@
 use std::{
     collections::BTreeMap,
     num::NonZeroUsize,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak},
     thread,
     time::{Duration, Instant},
 };
@@ -48,6 +48,8 @@ pub(crate) struct GpuSlot {
     state: Mutex<SlotState>,
     /// Locked while the main channel is in use.
     preparing: Mutex<()>,
+    /// Tells that the card is no longer released.
+    reclaimed: Condvar,
     changes: watch::Sender<()>,
 }
 
@@ -55,6 +57,8 @@ pub(crate) struct GpuSlot {
 struct SlotState {
     process: Option<Arc<CardProcess>>,
     failed_process: Option<Arc<CardProcess>>,
+    /// The processes that only running tasks keep alive.
+    retired_processes: Vec<Weak<CardProcess>>,
     /// The families that have passed their tests in `process`.
     admitted: BTreeMap<KernelFamily, Variant>,
     /// The fastest first. Empty until they are timed.
@@ -65,6 +69,8 @@ struct SlotState {
     is_wrong: bool,
     /// Whether a quarantine has ended the last process.
     is_stale: bool,
+    /// While this is set, no process starts.
+    is_released: bool,
 }
 
 /// The number of recent attempts to reopen a card.
@@ -111,6 +117,13 @@ impl SlotState {
         self.process.take()
     }
 
+    /// Gives later tasks a new process. Running tasks keep this one, which ends with the last of them.
+    fn retire_process(&mut self) {
+        let retired = self.take_process();
+        self.retired_processes.retain(|process| process.strong_count() > 0);
+        self.retired_processes.extend(retired.as_ref().map(Arc::downgrade));
+    }
+
     /// Returns what must succeed next before the family is admitted, or `None` if all its variants are barred.
     fn next_preparation(&self, family: KernelFamily, offered: &[Variant]) -> Option<CardWork> {
         if self.variants.is_empty() && !self.bars(&CardWork::Ranking) {
@@ -125,7 +138,14 @@ impl SlotState {
 
 impl GpuSlot {
     pub(crate) fn new(adapter: ListedAdapter, options: GpuOptions, changes: watch::Sender<()>) -> Arc<Self> {
-        Arc::new(Self { adapter, options, state: Mutex::default(), preparing: Mutex::default(), changes })
+        Arc::new(Self {
+            adapter,
+            options,
+            state: Mutex::default(),
+            preparing: Mutex::default(),
+            reclaimed: Condvar::new(),
+            changes,
+        })
     }
 
     fn state(&self) -> MutexGuard<'_, SlotState> {
@@ -158,8 +178,18 @@ impl GpuSlot {
     }
 
     /// Takes the card into service if one family passes its tests, and returns that family's variant. The families
-    /// `at_once` are tested in any case, and the others at their first task.
+    /// `at_once` are tested in any case, and the others at their first task. It waits while the card is released.
     pub(super) fn open(self: &Arc<Self>, at_once: &[KernelFamily]) -> Result<Variant, CardFailure> {
+        loop {
+            drop(self.reclaimed.wait_while(self.state(), |state| state.is_released));
+            match self.enter_service(at_once) {
+                Err(failure) if failure.cause == FailureCause::Released => {}
+                opened => return opened,
+            }
+        }
+    }
+
+    fn enter_service(self: &Arc<Self>, at_once: &[KernelFamily]) -> Result<Variant, CardFailure> {
         let mut passed = None;
         for family in KernelFamily::ALL {
             if passed.is_none() || at_once.contains(&family) {
@@ -238,6 +268,9 @@ impl GpuSlot {
         if let Some(process) = &state.process {
             return Ok(Arc::clone(process));
         }
+        if state.is_released {
+            return Err(CardFailure::released(&self.adapter.device_name));
+        }
         if state.failed_process.as_ref().is_some_and(|failed| !failed.is_reaped()) {
             return Err(self.unavailable(
                 "is held by its last process, which is stuck in the kernel; check the system log",
@@ -285,6 +318,7 @@ impl GpuSlot {
             Ok(None) => {
                 self.leave_service(&self.unavailable(&format!("has no working kernels for {family}")));
             }
+            Err(failure) if failure.cause == FailureCause::Released => {}
             Err(failure) => self.leave_service(&failure),
         }
         None
@@ -300,6 +334,9 @@ impl GpuSlot {
         failure: &CardFailure,
         unfinished: &[UnfinishedWork],
     ) {
+        if failure.cause == FailureCause::Released {
+            return;
+        }
         let mut state = self.state();
         let barred = state.failures.blame(failure, unfinished, Instant::now());
         if state.runs(process) {
@@ -378,7 +415,20 @@ impl GpuSlot {
     pub(super) fn mark_stale(&self) {
         let mut state = self.state();
         state.is_stale = true;
-        state.take_process();
+        state.retire_process();
+    }
+
+    /// Ends the card's processes, and starts none before [`GpuSlot::reclaim`].
+    pub(super) fn release(&self) {
+        let mut state = self.state();
+        state.is_released = true;
+        state.retire_process();
+        state.retired_processes.iter().filter_map(Weak::upgrade).for_each(|process| process.release());
+    }
+
+    pub(super) fn reclaim(&self) {
+        self.state().is_released = false;
+        self.reclaimed.notify_all();
     }
 }
 
