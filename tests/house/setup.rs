@@ -372,7 +372,7 @@ fn npm_and_its_tools_are_installed_once_and_a_failure_stops_the_tests() {
     assert_eq!(machine.log(), "apt-get install -y --no-install-recommends npm\n");
 
     fs::write(machine.node_tools().join("installed"), "axe-core@1.0.0").unwrap();
-    let machine = machine.has("npm", "exit 1");
+    let machine = machine.has("npm", "[ \"$1\" = --version ]");
     let result = machine.setup("ci");
     assert!(!result.succeeded && result.stderr.contains("npm reaches its registry"), "{result:?}");
     let machine = machine.has("npm", "exit 0");
@@ -482,6 +482,58 @@ fn macos_without_a_compiler_is_sent_to_its_command_line_tools() {
     let result = machine.setup("build");
     assert!(!result.succeeded, "{result:?}");
     assert_eq!((result.suggested_command.as_str(), machine.log().as_str()), ("xcode-select --install", ""));
+}
+
+#[test]
+fn a_tool_that_is_there_but_does_not_run_is_named_with_its_remedy() {
+    for (purpose, tool, remedy) in [
+        ("build", "m4", "--reinstall m4"),
+        ("build", "make", "--reinstall make"),
+        ("build", "diff", "--reinstall diffutils"),
+        ("build", "cc", "gcc libc6-dev"),
+        ("build", "cargo", "https://sh.rustup.rs"),
+        ("build", "rustc", "https://sh.rustup.rs"),
+        ("lints", "npm", "--reinstall npm"),
+        ("lints", "python3", "python3 python3-venv"),
+        ("ci", "clang", "--reinstall clang"),
+        ("ci", "spirv-val", "--reinstall spirv-tools"),
+        ("ci", "curl", "--reinstall curl"),
+        ("pari", "gp", "--reinstall pari-gp"),
+    ] {
+        let machine = StubMachine::new(1000).has("apt-get", "exit 1");
+        machine.stub(tool, "echo 'no developer tools' >&2; exit 72");
+        let result = machine.setup(purpose);
+        let path = machine.bin().join(tool);
+        let finding = format!("{tool} does not run: {} exits with 72: no developer tools", path.display());
+        assert!(!result.succeeded && result.stderr.contains(&finding), "{result:?}");
+        assert!(result.suggested_command.contains(remedy), "{result:?}");
+    }
+}
+
+#[test]
+fn a_tool_that_does_not_run_after_its_installation_is_a_failure() {
+    let machine = StubMachine::new(0).lacks("m4");
+    machine.stub("failing", "exit 1");
+    let install = format!("cp '{0}/failing' '{0}/m4'", machine.bin().display());
+    let result = machine.has("apt-get", &install).setup("build");
+    assert!(!result.succeeded && result.stderr.contains("m4 does not run"), "{result:?}");
+}
+
+#[test]
+fn macos_with_a_stub_for_m4_is_told_how_to_get_one_that_runs() {
+    let machine = StubMachine::new(501);
+    machine.stub("uname", "echo Darwin");
+    machine.stub("m4", "exit 72");
+    assert!(machine.setup("build").suggested_command.ends_with("xcode-select --install"));
+    let machine = machine.has("brew", "exit 1");
+    assert_eq!(
+        machine.setup("build").suggested_command,
+        "brew reinstall m4 && export PATH=\"$(brew --prefix m4)/bin:$PATH\""
+    );
+    machine.stub("gm4", "exit 0");
+    assert_eq!(machine.setup("build").suggested_command, "export M4=gm4");
+    machine.stub("cc", "exit 72");
+    assert_eq!(machine.setup("build").suggested_command, "xcode-select --install");
 }
 
 #[test]
