@@ -62,6 +62,19 @@ class Local(unittest.TestCase):
         self.assertEqual(exit_codes(proof / "certificate.quorate", "--value", proof / "value.txt"), [1, 1])
         self.assertRaisesRegex(QuorateError, "has ended", local.workers)
 
+    def test_it_keeps_apart_from_the_users_state_where_xdg_variables_are_ignored(self):
+        programs = self.folder / "programs"
+        programs.mkdir()
+        for name in ("coordinator", "worker", "quorate-gateway", "quorate-sandbox"):
+            (programs / name).write_text(f'#!/bin/sh\nunset XDG_STATE_HOME\nexec "{cluster.PROGRAMS}/{name}" "$@"\n')
+            (programs / name).chmod(0o755)
+        home = self.folder / "home"
+        home.mkdir()
+        settings = {"QUORATE_PROGRAMS": str(programs), "HOME": str(home), "QUORATE_STATE_HOME": str(home / "state")}
+        with mock.patch.dict(os.environ, settings), Cluster(workers=1) as local:
+            self.assertEqual(len(local.workers()), 1)
+        self.assertEqual([path.name for path in home.iterdir() if path.name != ".cache"], [])
+
     def test_values_exceptions_and_limits(self):
         (self.folder / "key.txt").write_text("k")
         with Cluster(workers=1) as local:

@@ -100,7 +100,9 @@ class _Processes:
 
     def start(self, name: str, executable: str, *arguments: str) -> None:
         environment = {key: value for key, value in os.environ.items() if not key.startswith("QUORATE_") or key in _INHERITED_SETTINGS}
-        environment |= {"QUORATE_CONFIG": "", "NO_COLOR": "1", "XDG_STATE_HOME": str(self.folder), "TMPDIR": str(self.folder)}
+        environment |= {"QUORATE_CONFIG": "", "NO_COLOR": "1", "TMPDIR": str(self.folder)}
+        # Older executables know only the second variable, and only on Linux.
+        environment |= {"QUORATE_STATE_HOME": str(self.folder / "quorate"), "XDG_STATE_HOME": str(self.folder)}
         with self._log(name).open("ab") as log:
             self._children[name] = subprocess.Popen(
                 [self._executables / executable, *arguments],

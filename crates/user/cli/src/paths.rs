@@ -8,9 +8,15 @@ use etcetera::{
     base_strategy::{choose_base_strategy, choose_native_strategy},
 };
 
+/// Names the folder of all default state directories, on every system.
+const STATE_HOME_VARIABLE: &str = "QUORATE_STATE_HOME";
+
 /// Returns the state directory of `coordinator`, `worker` or `client`, such as
 /// `~/.local/state/quorate/worker`. Falls back to `.quorate/worker` if the user has no home directory.
 pub fn state(part: &str) -> PathBuf {
+    if let Some(home) = std::env::var_os(STATE_HOME_VARIABLE).filter(|home| !home.is_empty()) {
+        return expand_home(home.into()).join(part);
+    }
     let base = choose_native_strategy().ok();
     let base = base.map(|user| {
         // Windows may copy its folder for data, `AppData\Roaming`, to other machines. That for caches is `AppData\Local`.
