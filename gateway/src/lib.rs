@@ -126,19 +126,22 @@ pub fn run(version: &'static str) -> ExitCode {
     let matches = GatewayArguments::command().version(version).get_matches();
     let arguments = GatewayArguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     paths::keep_temporary_files_on_disk();
+    if arguments.command.is_none() {
+        cli::console::decouple(cli::console::ConsoleUse::Node);
+    }
     let served = if let Some(GatewayCommand::Inspect) = arguments.command {
         inspection::run_as_child()
     } else {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
         runtime.map_err(CommandError::Runtime).and_then(|runtime| runtime.block_on(serve(arguments)))
     };
-    match served {
+    cli::output::finish(match served {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error}");
             error.exit_code()
         }
-    }
+    })
 }
 
 async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {

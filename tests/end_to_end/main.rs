@@ -14,6 +14,7 @@ mod chains;
 mod checkpoints;
 mod claims;
 mod conclusions;
+mod consoles;
 mod crashes;
 mod damaged_digits;
 mod digits;

@@ -47,7 +47,11 @@ mod watch;
 
 use std::{io, process::ExitCode};
 
-use cli::{ExecutableInfo, paths};
+use cli::{
+    ExecutableInfo,
+    console::{self, ConsoleUse},
+    paths,
+};
 use system::UnixFeature;
 use tokio::runtime::{Builder, Runtime};
 
@@ -76,11 +80,27 @@ pub const EXECUTABLE: ExecutableInfo = ExecutableInfo {
 /// Returns the command's [`CommandError`], which determines the exit code.
 pub fn block_on(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
     unix_feature(&command).map_or(Ok(()), UnixFeature::require)?;
+    if let Some(usage) = console_use(&command) {
+        console::decouple(usage);
+    }
     let runtime = runtime(&command).map_err(CommandError::Runtime)?;
     let result = runtime.block_on(run(command));
     // Do not wait for blocking tasks: all required work is complete.
     runtime.shutdown_background();
     result
+}
+
+/// Returns `None` for a command that may wait for its console. `lock` decouples itself, once it has blocked its signals.
+fn console_use(command: &CoordinatorCommand) -> Option<ConsoleUse> {
+    match command {
+        CoordinatorCommand::Serve(_) | CoordinatorCommand::Peer(_) => Some(ConsoleUse::Node),
+        CoordinatorCommand::Submit(_)
+        | CoordinatorCommand::Digits(_)
+        | CoordinatorCommand::Ask(_)
+        | CoordinatorCommand::Screen(_)
+        | CoordinatorCommand::Watch(_) => Some(ConsoleUse::Command),
+        _ => None,
+    }
 }
 
 /// Returns what the command needs that Windows lacks.

@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use cli::console::{StandardStream, for_child};
 use tokio::{
     process::Command,
     sync::mpsc,
@@ -153,6 +154,7 @@ async fn run(path: &Path, notice: JobNotice) {
         command.env("QUORATE_JOB_SENTENCE", &conclusion.sentence);
     }
     command.stdin(Stdio::null()).kill_on_drop(true);
+    command.stdout(for_child(StandardStream::Output)).stderr(for_child(StandardStream::Error));
     let failed = match tokio::time::timeout(COMMAND_TIMEOUT, command.status()).await {
         Ok(Ok(status)) if status.success() => return,
         Ok(Ok(status)) => status.to_string(),

@@ -5,6 +5,7 @@ use std::{num::NonZeroUsize, process::ExitCode, sync::Arc, time::Duration};
 
 use cli::{
     ExecutableInfo, IncompleteTlsArgs, Signal,
+    console::{self, ConsoleUse},
     exit::{BROKEN, FILES, NEITHER, REFUSED},
     interrupted_again,
     known_coordinators::KnownCoordinators,
@@ -135,6 +136,13 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
     // These must run before any other thread exists.
     quiet_drivers();
     gpu::shader_cache::separate(&paths::shader_cache(), MachineIdentity::own().until_reboot);
+    match arguments.command {
+        // The worker reads what the process of a card prints.
+        None if arguments.join.card_process => {}
+        None => console::decouple(ConsoleUse::Node),
+        Some(WorkerCommand::Compute(_) | WorkerCommand::Screen(_)) => console::decouple(ConsoleUse::Command),
+        Some(_) => {}
+    }
     let ended = match arguments.command {
         Some(WorkerCommand::Compute(compute)) => compute_alone(&compute),
         Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),

@@ -13,6 +13,7 @@ mod signals;
 
 use std::{pin::pin, process::ExitCode, time::Duration};
 
+use cli::console::{self, ConsoleUse};
 use client::participants::{has_ended, new_key};
 use record::participation::check_application;
 use tokio::{
@@ -63,6 +64,8 @@ pub(super) async fn run(arguments: Lock) -> Result<ExitCode, CommandError> {
     // This may wait for a pasted token, which Ctrl-C must be able to end.
     let target = client::reach::target(&reach)?;
     let mut signals = signals::receive().map_err(CommandError::Runtime)?;
+    // The thread that prints also sends the heartbeats.
+    console::decouple(ConsoleUse::Node);
     let guard = GuardProcess::start(&command).map_err(CommandError::Runtime)?;
     let link = tokio::select! {
         client = client::Client::connect(&target) => LeaderLink::new(client?),

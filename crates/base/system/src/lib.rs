@@ -9,6 +9,7 @@ pub mod machine;
 pub mod pages;
 pub mod process;
 pub mod shell;
+pub mod streams;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]

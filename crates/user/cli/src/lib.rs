@@ -14,6 +14,7 @@ pub mod byte_size;
 mod certificates;
 mod command_groups;
 mod config_file;
+pub mod console;
 pub mod exit;
 pub mod known_coordinators;
 mod logging;

@@ -98,11 +98,12 @@ struct LogWriter;
 impl Write for LogWriter {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(event);
-        io::stderr().write_all(crate::output::with_visible_marks(&text).as_bytes()).map(|()| event.len())
+        crate::console::write_log(&crate::output::with_visible_marks(&text));
+        Ok(event.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        io::stderr().flush()
+        Ok(())
     }
 }
 
@@ -116,10 +117,11 @@ pub fn log_flags() -> &'static [String] {
 pub(crate) fn start(filter: &str, format: LogFormat) {
     let format_name = if format == LogFormat::Json { "json" } else { "human" };
     FLAGS.get_or_init(|| vec![format!("--log={filter}"), format!("--log-format={format_name}")]);
+    crate::console::use_json(format == LogFormat::Json);
     let filter = env_filter(filter);
     let logs = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| LogWriter);
     let has_colours = crate::output::takes_ansi_codes(&io::stderr());
-    // If standard error is closed, reporting that error would panic the logging thread.
+    // The subscriber would print its own errors directly, which may block or panic.
     let logs = logs.with_ansi(has_colours).log_internal_errors(false);
     // A second call in the same process has no effect.
     let _ = match format {

@@ -12,7 +12,7 @@ use std::{
     sync::OnceLock,
 };
 
-use crate::{exit, secret};
+use crate::{console, exit, secret};
 
 /// Set when a write to standard output first fails. Later output is discarded.
 static FAILURE: OnceLock<StdoutFailure> = OnceLock::new();
@@ -46,6 +46,10 @@ macro_rules! eprintln {
 
 /// Implements the `print!` and `println!` macros.
 pub fn print(text: fmt::Arguments<'_>) {
+    if console::is_node() {
+        return console::write_node_output(&with_visible_marks(&text.to_string()));
+    }
+    console::before_result();
     let mut out = VisibleMarks { out: io::stdout().lock(), result: Ok(()) };
     if is_open() && fmt::write(&mut out, text).is_err() {
         record_write(out.result);
@@ -57,6 +61,7 @@ pub fn print_data(line: &str) {
     if io::stdout().is_terminal() {
         crate::println!("{line}");
     } else if is_open() {
+        console::before_result();
         record_write(writeln!(io::stdout(), "{line}"));
     }
 }
@@ -92,7 +97,7 @@ impl fmt::Write for VisibleMarks {
 /// Implements the `eprintln!` macro.
 pub fn tell(text: fmt::Arguments<'_>) {
     let line = format!("{text}\n");
-    let _ = io::stderr().write_all(with_visible_marks(&secret::redact(&line)).as_bytes());
+    console::write_message(&with_visible_marks(&secret::redact(&line)));
 }
 
 /// Returns whether standard output still accepts output. A command that prints indefinitely must check this
@@ -106,10 +111,13 @@ pub fn takes_ansi_codes(stream: &impl io::IsTerminal) -> bool {
     stream.is_terminal() && anstyle_query::windows::enable_ansi_colors().unwrap_or(true)
 }
 
-/// Flushes standard output and returns `code`, or [`exit::FILES`] if a write failed other than by a closed
+/// Flushes both streams and returns `code`, or [`exit::FILES`] if a write failed other than by a closed
 /// pipe.
 pub fn finish(code: ExitCode) -> ExitCode {
-    record_write(io::stdout().flush());
+    if !console::is_node() {
+        record_write(io::stdout().flush());
+    }
+    console::finish();
     if FAILURE.get() == Some(&StdoutFailure::Other) { ExitCode::from(exit::FILES) } else { code }
 }
 

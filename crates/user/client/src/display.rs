@@ -137,7 +137,7 @@ fn set_style(bar: &ProgressBar, progress: &JobProgress) {
 }
 
 fn new_bar(progress: &JobProgress) -> ProgressBar {
-    let bar = ProgressBar::new(1000);
+    let bar = ProgressBar::with_draw_target(Some(1000), crate::bar_terminal::draw_target());
     set_style(&bar, progress);
     // Exclude earlier progress from the estimate of the time left.
     bar.set_position(u64::from(progress.permille));

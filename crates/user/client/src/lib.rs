@@ -7,6 +7,7 @@ extern crate cli as _;
 
 pub mod agreed;
 pub mod ballot_table;
+mod bar_terminal;
 mod certificate;
 mod certified;
 pub mod columns;

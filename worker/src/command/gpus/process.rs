@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use cli::console::{StandardStream, for_child};
 use cli::worker_args::GpuDrivingArgs;
 use evaluator::scan::ScanProgress;
 use gpu::GpuError;
@@ -271,7 +272,7 @@ fn command(settings: GpuDrivingArgs) -> io::Result<Command> {
     let mut command = own_command()?;
     command.args(["--card-process", "--config", ""]).args(cli::log_flags()).args(settings.flags());
     // What a driver prints must not get into the command's output.
-    command.stdout(io::stderr());
+    command.stdout(for_child(StandardStream::Error)).stderr(for_child(StandardStream::Error));
     Ok(command)
 }
 

@@ -11,6 +11,7 @@ use std::{
     thread,
 };
 
+use cli::console::{StandardStream, for_child};
 use compute::programs::NotRun;
 use job::programs::{SandboxRequest, SandboxResponse};
 use wire::{
@@ -59,7 +60,9 @@ impl SandboxProcess {
     }
 
     fn spawn(program: &SandboxExecutable) -> io::Result<Self> {
-        let mut child = Command::new(&program.path).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let mut command = Command::new(&program.path);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(for_child(StandardStream::Error));
+        let mut child = command.spawn()?;
         let (Some(requests), Some(output)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };

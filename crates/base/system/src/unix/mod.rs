@@ -7,3 +7,4 @@ pub(crate) mod machine;
 mod math;
 pub(crate) mod pages;
 pub(crate) mod process;
+pub(crate) mod streams;

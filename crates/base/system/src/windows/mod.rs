@@ -10,3 +10,4 @@ pub(crate) mod machine;
 mod math;
 pub(crate) mod pages;
 pub(crate) mod process;
+pub(crate) mod streams;
