@@ -84,8 +84,9 @@ test-packages: packages ## try the wheel, and (as root) the Debian package, the 
 WITH_LINTS := RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/scripts/rustc-with-lints"
 TEST_WHEELS := $(TARGET)/test-wheels
 TEST_SYMPY := $(TARGET)/test-sympy
-# Python must be allowed to fill its cache, or each test would compile the standard library anew.
-TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/ci" \
+# Python must be allowed to fill its cache, or each test would compile the standard library anew. The tests that run beside a
+# worker would leave it no processor time at its low priority.
+TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/ci" QUORATE_WORKER_NORMAL_PRIORITY=true \
 	PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
 	QUORATE_CODE_CACHE="$(abspath $(TARGET))/tmp/code-cache" \
 	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src:$(CURDIR)/examples/tests"

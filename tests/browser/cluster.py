@@ -104,7 +104,7 @@ class Cluster:
     def _command(self, program: str, *arguments: str) -> tuple[list[str], dict[str, str]]:
         """A command without any of the user's own settings."""
         environment = {name: value for name, value in os.environ.items() if not name.startswith("QUORATE_")}
-        environment |= {"QUORATE_CONFIG": "", "XDG_STATE_HOME": self._folder.name}
+        environment |= {"QUORATE_CONFIG": "", "QUORATE_WORKER_NORMAL_PRIORITY": "true", "XDG_STATE_HOME": self._folder.name}
         return [str(PROGRAMS / program), *arguments], environment
 
     def _state(self, name: str) -> str:

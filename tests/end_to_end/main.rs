@@ -51,6 +51,7 @@ mod openapi;
 mod organisation;
 mod outages;
 mod outlines;
+mod owners_first;
 mod packaged_scripts;
 mod partitions;
 mod peer_links;

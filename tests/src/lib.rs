@@ -8,6 +8,8 @@ pub mod digit_layouts;
 mod executables;
 pub mod group;
 pub mod linearizability;
+#[cfg(target_os = "linux")]
+pub mod logind;
 pub mod network;
 pub mod partition;
 pub mod peers;

@@ -162,6 +162,7 @@ impl NamespaceNetwork {
             .env_clear()
             .env("PATH", std::env::var("PATH").unwrap_or_default())
             .env("HOME", self.home(host))
+            .env(crate::process::NORMAL_PRIORITY, "true")
             .current_dir(self.home(host));
         command
     }

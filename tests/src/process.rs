@@ -19,6 +19,8 @@ const LINES_WAITING_MAX: usize = 64 * 1024;
 /// The timeout for everything that a test waits for. It only ends a hang, so it allows for a very busy machine.
 pub const TIMEOUT: Duration = Duration::from_mins(10);
 
+/// The variable that keeps a worker from lowering its priority.
+pub const NORMAL_PRIORITY: &str = "QUORATE_WORKER_NORMAL_PRIORITY";
 /// What a server prints once it has its ports.
 const LISTENING: &str = "listening on";
 /// The system's text for `EADDRINUSE`.
@@ -32,6 +34,9 @@ pub fn command(name: &str) -> Command {
     for (key, _) in std::env::vars().filter(|(key, _)| is_setting(key)) {
         command.env_remove(key);
     }
+    // The tests that run beside a worker would leave it no processor time.
+    command.env(NORMAL_PRIORITY, "true");
+    command.env("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/no-such-folder/bus");
     // Also hide the user's known coordinators. A test that needs a state directory names one.
     command.env("XDG_STATE_HOME", "/no-such-folder").env("QUORATE_CONFIG", "").stdin(Stdio::null());
     command

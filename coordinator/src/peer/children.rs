@@ -1,7 +1,7 @@
 //! Runs the peer's worker as a child process, and starts it again if it crashes.
 //!
 //! The child is attached: it drains when the peer writes to its standard input, and exits when that closes, as it does when
-//! the peer is killed. It has a process group of its own, so that Ctrl-C reaches only the peer, which then lets it drain.
+//! the peer is killed. It begins a session of its own, so that Ctrl-C reaches only the peer, which then lets it drain.
 
 use std::{
     env::{self, consts::EXE_SUFFIX},
@@ -101,8 +101,6 @@ impl WorkerLaunch {
         // The flags hold all that the configuration file says.
         command.args(["--attached", "--config", ""]).args(&self.flags).arg("--state-dir").arg(state_dir);
         command.env(JOIN_VARIABLE, token.to_text()).stdin(Stdio::piped());
-        #[cfg(unix)]
-        command.process_group(0);
         command.spawn().map_err(|source| CommandError::File {
             action: "start",
             path: self.executable.clone(),

@@ -27,6 +27,7 @@ use worker::{
     config::{self, WorkerConfig},
     embedded::{CoreSharing, EmbeddedWorkers},
     machine::{
+        awake::StayAwake,
         gpus::Gpus as _,
         identity::MachineIdentity,
         memory::{self, AddressSpaceTooSmall},
@@ -143,6 +144,11 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
         Some(WorkerCommand::Compute(_) | WorkerCommand::Screen(_)) => console::decouple(ConsoleUse::Command),
         Some(_) => {}
     }
+    let computes_throughout = matches!(
+        arguments.command,
+        Some(WorkerCommand::Compute(_) | WorkerCommand::Bench(_) | WorkerCommand::Screen(_))
+    );
+    let _awake = computes_throughout.then(StayAwake::begin);
     let ended = match arguments.command {
         Some(WorkerCommand::Compute(compute)) => compute_alone(&compute),
         Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),
@@ -268,6 +274,13 @@ fn start_runtime() -> Result<tokio::runtime::Runtime, WorkerExitError> {
 fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     if let Some(warning) = arguments.computing.misbehave.as_ref().and_then(Misbehaviour::retirement_warning) {
         tracing::warn!("{warning}");
+    }
+    if arguments.attached {
+        // The session of a peer's worker gets a low priority, which the peer must not share.
+        system::session::begin_own();
+    }
+    if !arguments.computing.normal_priority && arguments.embedded.is_none() {
+        system::priority::compute_at_low_priority();
     }
     if arguments.computing.programs {
         system::UnixFeature::Programs.require().map_err(NoSandbox::from)?;

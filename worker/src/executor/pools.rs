@@ -14,7 +14,7 @@ use std::{
 };
 
 use rayon::{ThreadPool, ThreadPoolBuildError};
-use system::process::OsThread;
+use system::priority::OsThread;
 use tracing::{debug, warn};
 
 use super::heavy_queue::HeavyQueue;

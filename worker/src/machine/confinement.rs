@@ -67,13 +67,14 @@ impl Confinement {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns a builder for a pool whose threads are members.
+    /// Returns a builder for a pool of computing threads that are members.
     pub(crate) fn pool(self: &Arc<Self>, on_start: impl Fn() + Send + Sync + 'static) -> ThreadPoolBuilder {
         let entered = Arc::clone(self);
         let left = Arc::clone(self);
         ThreadPoolBuilder::new()
             .start_handler(move |_| {
                 entered.lock().admit(Confined::Thread(cores::this_thread()));
+                system::priority::mark_computing_thread();
                 on_start();
             })
             .exit_handler(move |_| {

@@ -1,5 +1,7 @@
 //! Describes what this machine has for computing tasks: cores, GPUs and memory, and what tells it from others.
 
+pub(crate) mod at_work;
+pub mod awake;
 pub(crate) mod confinement;
 pub(crate) mod core_stay;
 pub mod gpus;

@@ -65,6 +65,7 @@ impl Probe {
     /// Delays and other load can only slow a sample down, so the best one counts.
     async fn decimals_s(&self, whole: &Task, formula: Formula, deadline: Instant) -> Option<f64> {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(self.threads.get());
+        let pool = pool.start_handler(|_| system::priority::mark_computing_thread());
         let host = Arc::new(pool.thread_name(|_| "probe".to_owned()).build().ok()?);
         let mut best_s = None;
         for (earlier, sample) in self.samples(whole, formula, DECIMALS_CORES_S_MIN).into_iter().enumerate() {

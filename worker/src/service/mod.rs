@@ -56,7 +56,7 @@ use crate::{
     executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed, control_of},
     link::{self, LinkEvent},
     load::process::ProcessShare,
-    machine::{gpus::Gpus, identity::MachineIdentity, memory},
+    machine::{at_work::AtWork, gpus::Gpus, identity::MachineIdentity, memory},
     room::{DiskRoom, RoomHold},
     state::{
         checkpoints::CheckpointAuthor,
@@ -167,6 +167,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         corrected,
         too_large: None,
         hardware_fault: None,
+        at_work: AtWork::default(),
         drain: Drain::No,
     };
     if config.persistent {
@@ -254,6 +255,7 @@ struct Service {
     too_large: Option<u64>,
     /// Once a hardware fault is set, the worker computes nothing more.
     hardware_fault: Option<HardwareFault>,
+    at_work: AtWork,
     drain: Drain,
 }
 
@@ -345,6 +347,7 @@ impl Service {
     }
 
     fn do_chores(&mut self) {
+        self.at_work.review(!self.running.is_empty());
         self.executor.units.enforce();
         self.executor.scans.review(Instant::now());
         self.review_tickets();
@@ -547,6 +550,9 @@ impl Service {
             self.running.insert(replica, running);
             debug!(task = %replica.task, number = replica.number, formula = %lease.formula, "leased");
             to_compute.push((lease, control));
+        }
+        if !to_compute.is_empty() {
+            self.at_work.note_task();
         }
         if self.tickets.is_overfull() {
             self.review_tickets();

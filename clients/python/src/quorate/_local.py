@@ -103,6 +103,8 @@ class _Processes:
         environment |= {"QUORATE_CONFIG": "", "NO_COLOR": "1", "TMPDIR": str(self.folder)}
         # Older executables know only the second variable, and only on Linux.
         environment |= {"QUORATE_STATE_HOME": str(self.folder / "quorate"), "XDG_STATE_HOME": str(self.folder)}
+        # These workers compute for the program that has started them, like those of an embedded cluster.
+        environment["QUORATE_WORKER_NORMAL_PRIORITY"] = "true"
         with self._log(name).open("ab") as log:
             self._children[name] = subprocess.Popen(
                 [self._executables / executable, *arguments],

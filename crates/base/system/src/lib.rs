@@ -7,7 +7,9 @@ pub mod child;
 pub mod files;
 pub mod machine;
 pub mod pages;
+pub mod priority;
 pub mod process;
+pub mod session;
 pub mod shell;
 pub mod streams;
 #[cfg(unix)]

@@ -1,7 +1,6 @@
-//! Measures this process and its children, and adjusts its threads and limits.
+//! Measures this process and its children, and adjusts its limits.
 
 use std::{
-    io,
     sync::{Mutex, PoisonError},
     time::Duration,
 };
@@ -41,24 +40,6 @@ pub fn resource_use(children: impl Iterator<Item = u32>) -> Option<ResourceUse> 
         sum.resident_bytes += process.memory();
     }
     Some(sum)
-}
-
-/// The system's id of a thread. It may be reused once the thread has ended.
-#[derive(Debug, Clone, Copy)]
-pub struct OsThread(u32);
-
-impl OsThread {
-    pub fn current() -> Self {
-        Self(native::this_thread())
-    }
-
-    /// Gives the thread the lowest priority, for good.
-    ///
-    /// # Errors
-    /// If the system refuses or, like macOS, has no priorities for single threads.
-    pub fn lower_priority(self) -> io::Result<()> {
-        native::lower_priority(self.0)
-    }
 }
 
 /// Raises the limit on open files to `wanted` if it is lower, as far as the system allows. Returns the limit that then

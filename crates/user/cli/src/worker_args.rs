@@ -55,6 +55,10 @@ pub struct WorkerArgs {
     /// How many of the CPU's threads compute [default: all]
     #[arg(long, env = "QUORATE_THREADS", value_name = "N")]
     pub threads: Option<NonZeroUsize>,
+    /// Compute at normal priority. Without this, the worker takes only the processor time that other programs
+    /// leave
+    #[arg(long, env = "QUORATE_WORKER_NORMAL_PRIORITY")]
+    pub normal_priority: bool,
     /// How often a long computation saves its progress. A crash loses at most this much work. With 0s, it
     /// saves at every opportunity
     #[arg(long, env = "QUORATE_CHECKPOINT_EVERY", default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]

@@ -95,6 +95,7 @@ impl CardProcess {
     fn spawn(device: &str, settings: GpuDrivingArgs, on_failure: FailureHandler) -> io::Result<Arc<Self>> {
         let silence_max = settings.gpu_timeout + 2 * PULSE_INTERVAL;
         let (mut child, link) = spawn_linked(command(settings)?, silence_max)?;
+        system::priority::mark_computing_child(&child);
         let enlisted = EnlistedProcess::new(child.id());
         let process = Arc::new(Self {
             device: device.to_owned(),

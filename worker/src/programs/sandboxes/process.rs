@@ -63,6 +63,7 @@ impl SandboxProcess {
         let mut command = Command::new(&program.path);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(for_child(StandardStream::Error));
         let mut child = command.spawn()?;
+        system::priority::mark_computing_child(&child);
         let (Some(requests), Some(output)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };

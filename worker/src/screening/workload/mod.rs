@@ -135,6 +135,7 @@ impl WorkloadRun {
         let pool = rayon::ThreadPoolBuilder::new()
             .num_threads(1)
             .thread_name(|_| "screening".to_owned())
+            .start_handler(|_| system::priority::mark_computing_thread())
             .panic_handler(move |_| panicked.lock().stop(thread, Some("a task panicked".to_owned())));
         let run = Arc::clone(self);
         match pool.build() {
@@ -150,7 +151,7 @@ impl WorkloadRun {
     fn compute_on(&self, thread: usize, unit: Unit, tools: WorkloadTools) -> Result<(), String> {
         if self.is_idle {
             // The screening also yields without a lower priority.
-            let _ = system::process::OsThread::current().lower_priority();
+            let _ = system::priority::OsThread::current().lower_priority();
         }
         let computer = UnitComputer::open(unit, &self.plan, tools)?;
         let position = self.lock().positions[thread];

@@ -1,14 +1,12 @@
 //! Reads and sets the resources of this process.
 
-use std::{ffi::c_int, io, time::Duration};
+use std::{ffi::c_int, time::Duration};
 
 use nix::sys::{
     resource::{UsageWho, getrusage},
     time::TimeValLike as _,
 };
-use rustix::process::{Pid, Resource, Rlimit, getrlimit, setpriority_process, setrlimit};
-
-const NICEST: i32 = 19;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 pub(crate) fn free_and_own_bytes() -> Option<(u64, u64)> {
     if cfg!(not(target_os = "macos")) {
@@ -22,22 +20,6 @@ pub(crate) fn free_and_own_bytes() -> Option<(u64, u64)> {
 pub(crate) fn time_of_reaped_children() -> Duration {
     let Ok(usage) = getrusage(UsageWho::RUSAGE_CHILDREN) else { return Duration::ZERO };
     Duration::from_micros((usage.user_time() + usage.system_time()).num_microseconds().unsigned_abs())
-}
-
-#[cfg(target_os = "linux")]
-pub(crate) fn this_thread() -> u32 {
-    rustix::thread::gettid().as_raw_pid().cast_unsigned()
-}
-
-/// No thread has this id.
-#[cfg(not(target_os = "linux"))]
-pub(crate) fn this_thread() -> u32 {
-    0
-}
-
-pub(crate) fn lower_priority(thread: u32) -> io::Result<()> {
-    let thread = Pid::from_raw(thread.cast_signed()).ok_or(io::ErrorKind::Unsupported)?;
-    Ok(setpriority_process(Some(thread), NICEST)?)
 }
 
 pub(crate) fn raise_open_files_limit(wanted: u64) -> Option<u64> {

@@ -9,5 +9,7 @@ mod gmp_memory;
 pub(crate) mod machine;
 mod math;
 pub(crate) mod pages;
+pub(crate) mod priority;
 pub(crate) mod process;
+pub(crate) mod session;
 pub(crate) mod streams;

@@ -1,17 +1,14 @@
 //! Reads and sets the resources of this process.
 
-use std::{io, os::windows::io::AsRawHandle as _, time::Duration};
+use std::time::Duration;
 
 use windows_sys::Win32::System::{
     ProcessStatus::{K32GetProcessMemoryInfo, PROCESS_MEMORY_COUNTERS},
     SystemInformation::{GlobalMemoryStatusEx, MEMORYSTATUSEX},
-    Threading::{
-        GetCurrentProcess, GetCurrentThreadId, OpenThread, SetThreadPriority, THREAD_PRIORITY_IDLE,
-        THREAD_SET_INFORMATION, TerminateProcess,
-    },
+    Threading::{GetCurrentProcess, TerminateProcess},
 };
 
-use super::calls::{check, own_handle, size_bytes};
+use super::calls::{check, size_bytes};
 
 /// Both are of committed memory, which these structures name after the page file. sysinfo does not tell how much is left.
 pub(crate) fn free_and_own_bytes() -> Option<(u64, u64)> {
@@ -29,19 +26,6 @@ pub(crate) fn free_and_own_bytes() -> Option<(u64, u64)> {
 /// Windows does not add it to the parent's.
 pub(crate) fn time_of_reaped_children() -> Duration {
     Duration::ZERO
-}
-
-pub(crate) fn this_thread() -> u32 {
-    // SAFETY: the call has no preconditions.
-    unsafe { GetCurrentThreadId() }
-}
-
-pub(crate) fn lower_priority(thread: u32) -> io::Result<()> {
-    // SAFETY: the handle is open until the end of the block.
-    unsafe {
-        let thread = own_handle(OpenThread(THREAD_SET_INFORMATION, 0, thread))?;
-        check(SetThreadPriority(thread.as_raw_handle(), THREAD_PRIORITY_IDLE))
-    }
 }
 
 pub(crate) fn raise_open_files_limit(_wanted: u64) -> Option<u64> {

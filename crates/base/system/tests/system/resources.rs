@@ -6,10 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use system::{
-    machine,
-    process::{OsThread, resource_use},
-};
+use system::{machine, priority::OsThread, process::resource_use};
 
 #[test]
 fn work_and_memory_show_in_the_use_of_resources() {

@@ -88,7 +88,7 @@ impl ScreenedProcessor for LocalProcessor {
     }
 
     fn lower_priority(&self) {
-        if let Err(error) = system::process::OsThread::current().lower_priority() {
+        if let Err(error) = system::priority::OsThread::current().lower_priority() {
             tracing::debug!("a screening keeps its priority: {error}");
         }
     }

@@ -80,7 +80,10 @@ pub fn run_on(
     });
     let spawn = |(unit, open): (UnitIndex, CardOpener)| {
         let work = UnitThread::new(shared.clone(), unit, cores[unit], open);
-        let thread = thread::Builder::new().name("screening".to_owned()).spawn(move || work.run());
+        let thread = thread::Builder::new().name("screening".to_owned()).spawn(move || {
+            system::priority::mark_computing_thread();
+            work.run();
+        });
         thread.map_err(|error| shared.lock().give_up(unit, format!("its thread cannot start: {error}"))).ok()
     };
     let threads = openers.into_iter().enumerate().map(spawn).collect();

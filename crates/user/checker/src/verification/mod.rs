@@ -368,6 +368,7 @@ fn recheck(
     tasks: &[(u64, Digest)],
     is_quiet: bool,
 ) -> Result<Rechecked, CommandError> {
+    let _awake = worker::machine::awake::StayAwake::begin();
     let mut rechecked = Rechecked::of(spec, plan, tasks.len() as u64);
     let bar = progress_bar(tasks.len() as u64, "tasks", is_quiet);
     let abandon = |_: &CommandError| bar.abandon();

@@ -15,6 +15,7 @@ use std::{
         mpsc::{Receiver, SyncSender, sync_channel},
     },
     thread,
+    time::Duration,
 };
 
 use arithmetic::control::Control;
@@ -23,7 +24,7 @@ use gpu::{
     GpuError, exit_without_drivers,
     watch::{self, DriverRules},
 };
-use system::child::ChildLink;
+use system::{child::ChildLink, priority};
 
 use self::card::ChannelWork;
 use super::{
@@ -32,6 +33,9 @@ use super::{
         CardMessage, CardNotice, CardRequest, MAIN_CHANNEL, PULSE_INTERVAL, UNANSWERED_MAX, read_message,
     },
 };
+
+/// On a busy machine, a driver that spins is found to hang at most so many times later.
+const STARVED_SLOWDOWN_MAX: u32 = 20;
 
 type QueuedRequest = (CardMessage<CardRequest>, Control);
 
@@ -116,10 +120,16 @@ fn serve(channel: usize, requests: &Receiver<QueuedRequest>) {
 }
 
 /// Counts pulses and reads no clock, so the time in which the process is stopped or the machine sleeps is not the driver's.
+/// Nor is the time in which the programs of the machine's owner take the cores.
 fn keep_watch() {
+    let mut without_a_core = Duration::ZERO;
     loop {
         thread::sleep(PULSE_INTERVAL);
-        if let Err(error) = watch::age_calls(PULSE_INTERVAL, &card::device_name()) {
+        let earlier = std::mem::replace(&mut without_a_core, priority::own_time_without_a_core());
+        let drivers_time = PULSE_INTERVAL.saturating_sub(without_a_core.saturating_sub(earlier));
+        if let Err(error) =
+            watch::age_calls(drivers_time.max(PULSE_INTERVAL / STARVED_SLOWDOWN_MAX), &card::device_name())
+        {
             link::fail(error.into());
         }
         // The lock keeps a request's progress ahead of its reply.
