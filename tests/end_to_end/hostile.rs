@@ -118,7 +118,7 @@ fn replica(job: JobId, index: u64) -> ReplicaId {
 }
 
 fn cast(key: &SecretKey, ballot: Ballot, outcome: Option<Vec<u8>>) -> WorkerMessage {
-    let content = BundleItem { ballot, outcome, compute_us: 1, unit: None };
+    let content = BundleItem { ballot, outcome, compute_us: 1, unit: None, idle_card: None };
     WorkerMessage::Cast(BallotBundle::sign(vec![content], key))
 }
 

@@ -103,7 +103,8 @@ impl ScriptedWorker {
                 let digest = Digest([7; 32]);
                 let ballot =
                     Ballot { replica: lease.replica, worker, digest, domain, audit: None, trace: None };
-                let item = BundleItem { ballot, outcome: None, compute_us: 1, unit: Some(unit) };
+                let item =
+                    BundleItem { ballot, outcome: None, compute_us: 1, unit: Some(unit), idle_card: None };
                 let cast = WorkerMessage::Cast(BallotBundle::sign(vec![item], &Self::key()));
                 self.runtime.block_on(self.control.writer.send(&cast)).expect("it is sent");
                 count -= 1;

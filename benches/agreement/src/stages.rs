@@ -214,7 +214,7 @@ impl StageHarness {
                 audit: None,
                 trace: None,
             };
-            BundleItem { ballot, outcome: Some(vec![0; 24]), compute_us: 1, unit: None }
+            BundleItem { ballot, outcome: Some(vec![0; 24]), compute_us: 1, unit: None, idle_card: None }
         });
         let bundled = bundled.collect();
         let signed = timed(&mut stages.crypto_us, || BallotBundle::sign(bundled, key));

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use transport::Backoff;
 use wire::{
     conclusion::{Conclusion, ConclusionKind, UNDECIDED_LEAD},
+    idle_card::IdleCardCause,
     ids::JobId,
     limits::VALUE_DIGITS_MAX,
     status::JobProgress,
@@ -86,7 +87,7 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
         session::announce_embedded(reason.as_deref(), "3 workers");
     }
     let gpus = if arguments.no_gpu {
-        GpuUse::None
+        GpuUse::Closed(IdleCardCause::SwitchedOff)
     } else {
         let job = posed(arguments).checked_job()?;
         GpuUse::for_job(&job.plan, &job.spec.policy, arguments.preference.prefer_gpu)
@@ -302,7 +303,7 @@ fn show_table(answered: &Answered, elapsed_ms: f64) {
     for dissenter in &answered.report.dissenters {
         eprintln!("{}", summary::dissenter_text(dissenter));
     }
-    eprintln!("worth: {}", answered.report.worth);
+    eprintln!("{}", summary::cards_and_worth(&answered.report));
 }
 
 fn show(arguments: &Ask, answered: &Answered, elapsed_ms: f64) {
@@ -332,7 +333,7 @@ fn show(arguments: &Ask, answered: &Answered, elapsed_ms: f64) {
     if ballots.len() > BALLOTS_SHOWN_MAX {
         println!("  and further ballots, which --json lists");
     }
-    println!("worth: {}", report.worth);
+    println!("{}", summary::cards_and_worth(report));
     if arguments.digits.is_none()
         && is_cut_real(&answered.answer)
         && let Some(constant) = digits_request::constant_in(&arguments.expression)

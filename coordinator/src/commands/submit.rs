@@ -139,7 +139,7 @@ async fn run_embedded(
     let is_long_arithmetic = job.plan.task(0).is_some_and(|task| task.execution().is_long_arithmetic);
     let cores = if is_long_arithmetic { CoreSharing::InTurns } else { CoreSharing::Divided };
     let gpus = if arguments.no_gpu {
-        GpuUse::None
+        GpuUse::Closed(wire::idle_card::IdleCardCause::SwitchedOff)
     } else {
         GpuUse::for_job(&job.plan, &job.spec.policy, arguments.preference.prefer_gpu)
     };

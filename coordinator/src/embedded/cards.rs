@@ -17,7 +17,7 @@ use tokio::{
 };
 use tracing::warn;
 use transport::task;
-use wire::{domain::Axis, token::Token};
+use wire::{domain::Axis, idle_card::IdleCardCause, token::Token};
 use worker::embedded::{CoreSharing, EmbeddedWorkers};
 
 /// On Linux, a card needs one of these: the nodes of Mesa's drivers, of NVIDIA's, or of WSL.
@@ -29,6 +29,8 @@ const DRIVER_VARIABLES: [&str; 3] = ["VK_DRIVER_FILES", "VK_ADD_DRIVER_FILES", "
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GpuUse {
     None,
+    /// Like `None`. If the machine seems to have a card, the result gives this cause.
+    Closed(IdleCardCause),
     /// The cores begin at once, and hardware GPUs join them if the job lasts.
     WhereFaster,
     /// The policy needs a GPU's ballot. The job waits until the GPUs are open, and takes a software adapter if there is no
@@ -47,14 +49,25 @@ impl GpuUse {
                 && plan.task(0).is_some_and(|task| task.weight() != Weight::Heavy)
         };
         match () {
-            () if !plan.has_kernel() => Self::None,
+            () if !plan.has_kernel() => Self::Closed(IdleCardCause::NoKernel),
             () if prefers_gpu => Self::Preferred,
             () if policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device)) => {
                 Self::Needed
             }
-            () if may_have_card() && !is_light() => Self::WhereFaster,
+            () if is_light() => Self::Closed(IdleCardCause::TooSmall),
+            () if may_have_card() => Self::WhereFaster,
             () => Self::None,
         }
+    }
+
+    /// Returns why no card computes while the workers run in this process, if the machine seems to have one.
+    pub(super) fn closed_cause(self) -> Option<IdleCardCause> {
+        let cause = match self {
+            Self::None => return None,
+            Self::Closed(cause) => cause,
+            Self::WhereFaster | Self::Needed | Self::Preferred => IdleCardCause::NoProcess,
+        };
+        worker::machine::card_signs::seems_to_have_card().then_some(cause)
     }
 }
 
@@ -132,7 +145,9 @@ mod tests {
 
     #[test]
     fn decimals_get_a_card_from_a_million_on() {
-        for (decimals, expected) in [(999_999, GpuUse::None), (1_000_000, GpuUse::Preferred)] {
+        for (decimals, expected) in
+            [(999_999, GpuUse::Closed(IdleCardCause::NoKernel)), (1_000_000, GpuUse::Preferred)]
+        {
             let text = format!(
                 "name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = {decimals}\n"
             );

@@ -83,6 +83,7 @@ pub fn cluster_kind() -> ClusterKind {
 async fn run_workers(
     workers: EmbeddedWorkers,
     process: Option<Child>,
+    gpus: GpuUse,
     errors: mpsc::Sender<WorkerError>,
     stop: CancellationToken,
 ) {
@@ -99,7 +100,8 @@ async fn run_workers(
             warn!(%status, "the process that uses the GPUs has ended; the workers go on without them");
         }
     }
-    let mut running = workers.spawn(Arc::new(NoGpus), Placer::default(), &stop);
+    let placer = Placer::default().with_closed_cards(gpus.closed_cause());
+    let mut running = workers.spawn(Arc::new(NoGpus), placer, &stop);
     while let Some(ended) = running.join_next().await {
         if let Ok(Err(error)) = ended {
             // Only the first error is reported.
@@ -164,18 +166,18 @@ impl EmbeddedCluster {
             sandboxes,
         };
         let process = match config.gpus {
-            GpuUse::None => None,
+            GpuUse::None | GpuUse::Closed(_) => None,
             // The executable `worker` need not be installed.
             gpus => cards::start_process(&workers, &token, gpus, config.gpu_driving).ok(),
         };
         let stop_workers = stop.child_token();
         let (errors, worker_errors) = mpsc::channel(1);
-        task::spawn(run_workers(workers, process, errors, stop_workers.clone()));
+        task::spawn(run_workers(workers, process, config.gpus, errors, stop_workers.clone()));
         let stop_workers = stop_workers.drop_guard();
         let mut cluster = Self { server, worker_errors, stop_workers, stop, key, gpus: Vec::new(), dir };
         let total = config.workers + u32::from(config.liar);
         let limit = match config.gpus {
-            GpuUse::None | GpuUse::WhereFaster => JOIN_TIMEOUT,
+            GpuUse::None | GpuUse::Closed(_) | GpuUse::WhereFaster => JOIN_TIMEOUT,
             GpuUse::Needed | GpuUse::Preferred => CARDS_TIMEOUT,
         };
         let joined = tokio::time::timeout(limit, cluster.wait_for_workers(total)).await;

@@ -197,6 +197,7 @@ pub(super) fn report_context(state: &State, id: JobId, job: &JobFacts, status: J
         members: Arc::clone(state.members()),
         notes,
         removed: removal_reason(job),
+        idle_cards: std::collections::BTreeMap::new(),
     }
 }
 

@@ -542,7 +542,7 @@ impl SlowWorker {
             audit: None,
             trace: None,
         };
-        let item = BundleItem { ballot, outcome: None, compute_us: 1, unit: None };
+        let item = BundleItem { ballot, outcome: None, compute_us: 1, unit: None, idle_card: None };
         let cast = WorkerMessage::Cast(BallotBundle::sign(vec![item], &Self::key()));
         self.control.writer.send(&cast).await.expect("it is sent");
     }

@@ -115,6 +115,7 @@ pub fn worker_messages() -> Vec<WorkerMessage> {
                 outcome: outcome.clone(),
                 compute_us,
                 unit: outcome.as_ref().map(|_| Unit::Gpu(1)),
+                idle_card: outcome.is_none().then_some(wire::idle_card::IdleCardCause::CoresFaster),
             })
             .collect()
     };

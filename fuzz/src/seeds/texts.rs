@@ -181,6 +181,7 @@ pub fn report() -> JobReport {
         elapsed_s: 2.0,
         compute_s: 0.5,
         audits: None,
+        cards: None,
         verdicts: vec![verdict],
     }
 }

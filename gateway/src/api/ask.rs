@@ -7,7 +7,7 @@ use client::{
     question::{self, PosedQuestion},
     value_table::AnsweredTable,
 };
-use record::report::BallotReport;
+use record::report::{BallotReport, CardsReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::{conclusion::Conclusion, limits::JOB_FILE_BYTES_MAX, status::JobState};
@@ -48,6 +48,9 @@ pub(super) struct AskAnswer {
     ballots: Vec<JudgedBallot>,
     /// Which workers could be wrong together.
     worth: String,
+    /// What the graphics cards did. Absent if there were none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cards: Option<CardsReport>,
     elapsed_ms: f64,
     /// How the expression was read.
     notes: Vec<String>,
@@ -108,6 +111,7 @@ pub(super) async fn ask(
         status: answered.report.status,
         ballots,
         worth: answered.report.worth,
+        cards: answered.report.cards,
         elapsed_ms: began.elapsed().as_secs_f64() * 1e3,
         notes,
     }))

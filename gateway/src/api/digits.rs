@@ -8,7 +8,7 @@ use client::{
     exit::CommandError,
     results_folder::{REPORT_FILE, VALUE_FILE},
 };
-use record::report::JobReport;
+use record::report::{CardsReport, JobReport};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::task::block_in_place;
@@ -43,6 +43,9 @@ pub(super) struct DigitsAnswer {
     conclusion: Conclusion,
     /// Which workers could be wrong together, and what their formulas share.
     worth: String,
+    /// What the graphics cards did. Absent if there were none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cards: Option<CardsReport>,
     /// How the constant was read.
     notes: Vec<String>,
     /// The sign, the integer part, a point and the decimals, truncated towards zero.
@@ -71,7 +74,16 @@ pub(super) async fn compute(
     }
     let value = read(&results.folder.join(VALUE_FILE), Ok)?;
     let DigitsRequest { constant, decimals, .. } = request;
-    Ok(Json(DigitsAnswer { job, constant, decimals, conclusion, worth: report.worth, notes, value }))
+    Ok(Json(DigitsAnswer {
+        job,
+        constant,
+        decimals,
+        conclusion,
+        worth: report.worth,
+        cards: report.cards,
+        notes,
+        value,
+    }))
 }
 
 async fn receive(body: Body) -> ApiResult<DigitsRequest> {

@@ -8,7 +8,7 @@ use axum::{
     extract::{Path, Query, State},
     http::StatusCode,
 };
-use record::report::TaskReport;
+use record::report::{CardsReport, TaskReport};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -70,6 +70,9 @@ pub(crate) struct JobSummary {
     subject: JobSubject,
     /// Which workers could be wrong together.
     worth: String,
+    /// What the graphics cards did. Absent if there were none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cards: Option<CardsReport>,
     tasks: u64,
     /// The result files that the job has.
     files: Vec<&'static str>,
@@ -162,12 +165,14 @@ pub(crate) async fn summary(
     let Ok(Value::Object(mut other_report_fields)) = serde_json::to_value(&head) else {
         return Err(unreadable(&io::ErrorKind::InvalidData.into()));
     };
-    other_report_fields.retain(|name, _| !matches!(&**name, "verdicts" | "worth" | "tasks" | "supporters"));
+    other_report_fields
+        .retain(|name, _| !matches!(&**name, "verdicts" | "worth" | "cards" | "tasks" | "supporters"));
     Ok(Json(JobSummary {
         files: result.files(head.tasks),
         conclusion: result.conclusion,
         subject: result.subject,
         worth: head.worth,
+        cards: head.cards,
         tasks: head.tasks,
         lists_tasks: head.tasks <= TASKS_INDEXED_MAX,
         voters: voters.into_values().cloned().collect(),

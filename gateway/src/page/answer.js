@@ -46,11 +46,11 @@ function drawDissent({ ballots }) {
   return outvoted.length ? [...outvoted.map(line), ...drawCircle(ballots)] : [];
 }
 
-function drawVote({ ballots, worth, elapsed_ms }) {
+function drawVote({ ballots, worth, cards, elapsed_ms }) {
   const more = ballots.length - VOTERS_NAMED_MAX;
   const voters = ballots.slice(0, VOTERS_NAMED_MAX).map(voter).join(", ") || "nobody";
   const took = briefDuration(Math.ceil(elapsed_ms));
-  const words = `Voted: ${voters}${more > 0 ? ` and ${more} more` : ""}, in ${took}. ${worth}`;
+  const words = `Voted: ${voters}${more > 0 ? ` and ${more} more` : ""}, in ${took}. ${worth}${cards ? ` ${cards}` : ""}`;
   return element("p", { class: "vote quiet" }, ...withCode(words));
 }
 

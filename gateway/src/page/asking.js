@@ -84,8 +84,8 @@ function briefBallots(ballots) {
 }
 
 function noteAnswer({ id, notes: earlierNotes }, answered) {
-  const { job, answer, conclusion, worth, notes, ballots, elapsed_ms, table } = answered;
-  const result = { conclusion, worth, elapsed_ms, ballots: briefBallots(ballots) };
+  const { job, answer, conclusion, worth, cards, notes, ballots, elapsed_ms, table } = answered;
+  const result = { conclusion, worth, cards: cards?.summary, elapsed_ms, ballots: briefBallots(ballots) };
   if (table) result.table = storableTable(id, { ...table, count: table.rows.length });
   else Object.assign(result, cutAnswer(answer));
   changeEntry(id, { job, result, notes: [...new Set([...earlierNotes, ...notes])] });
@@ -144,14 +144,15 @@ export async function stop({ id, job }) {
 }
 
 async function resultOfJob({ job, conclusion }) {
-  const { worth, voters, elapsed_s } = await json(`jobs/${job}/summary`);
+  const { worth, cards, voters, elapsed_s } = await json(`jobs/${job}/summary`);
   // The conclusion quotes only the beginning of a value. A job that has ended badly may have none.
   const line = await readPart(job, "value.txt", 0, ANSWER_BYTES_MAX + 1).catch((error) => {
     if (error.status === 404 && conclusion.kind !== "value") return "";
     throw error;
   });
   const ballots = briefBallots(voters);
-  return { ...cutAnswer(line.split(/[\t\n]/)[0]), conclusion, worth, ballots, elapsed_ms: 1000 * elapsed_s };
+  const answer = cutAnswer(line.split(/[\t\n]/)[0]);
+  return { ...answer, conclusion, worth, cards: cards?.summary, ballots, elapsed_ms: 1000 * elapsed_s };
 }
 
 async function readJob({ id, job }) {

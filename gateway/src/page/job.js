@@ -131,6 +131,7 @@ async function showResult(at, status, followed) {
   const failed = summary.first_with_reason.slice(0, 3).map(({ index, reason }) => `Task ${index}: ${reason}`);
   const submitted = new Date(submitted_ms).toLocaleString();
   say(at("worth"), summary.worth);
+  say(at("job-cards"), summary.cards?.summary ?? "");
   say(at("job-times"), `Submitted ${submitted}; took ${seconds(summary.elapsed_s)}, with ${seconds(summary.compute_s)} of computing.`);
   at("trouble").replaceChildren(...[...outvoted, ...refused, ...failed].map((line) => element("li", {}, line)));
   const stderr = summary.first_refused?.[0]?.stderr;

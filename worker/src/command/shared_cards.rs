@@ -6,8 +6,10 @@ use cli::exit::{BROKEN, DONE};
 use gpu::GpuChoice;
 use tokio_util::sync::CancellationToken;
 use transport::task;
+use wire::idle_card::IdleCardCause;
 use worker::{
     embedded::EmbeddedWorkers,
+    machine::card_signs::seems_to_have_card,
     placement::{Placer, PlacerOptions},
 };
 
@@ -47,7 +49,8 @@ pub(crate) async fn run(
         return DONE;
     }
     let placer = Placer::new(PlacerOptions { prefers_cards, is_embedded: true, opens_late });
-    let ended = workers.spawn(pool, placer, &stop).join_all().await;
+    let closed_cards = (opens_late && seems_to_have_card()).then_some(IdleCardCause::NotOpen);
+    let ended = workers.spawn(pool, placer.with_closed_cards(closed_cards), &stop).join_all().await;
     if ended.iter().all(Result::is_ok) { DONE } else { BROKEN }
 }
 

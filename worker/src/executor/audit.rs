@@ -145,6 +145,7 @@ impl Executor {
             engine,
             unit,
             note,
+            idle_card: None,
             elapsed,
             audited: Some(audited),
             stderr: Vec::new(),

@@ -8,7 +8,9 @@ use arithmetic::control::{Control, Whereabouts};
 use job::{comparison::ComparedPlace, pieces::PieceSource, task::Task};
 use tokio::sync::oneshot;
 use transport::task;
-use wire::{card_note::CardNote, domain::Engine, message::EngineIntroduction, unit::Unit};
+use wire::{
+    card_note::CardNote, domain::Engine, idle_card::IdleCardCause, message::EngineIntroduction, unit::Unit,
+};
 
 use super::{
     Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, TracedOutcome, comparison::objection,
@@ -53,7 +55,12 @@ impl Executor {
                 ticket.measure_cards(&task, work.formula, self.threads);
                 tokio::select! {
                     result = &mut ended => {
-                        if let Some(computed) = result.map_err(|_| panicked())?? {
+                        if let Some(mut computed) = result.map_err(|_| panicked())?? {
+                            if computed.idle_card == Some(IdleCardCause::NotTimed) {
+                                computed.idle_card = Some(ticket.idle_card_cause());
+                            } else if lane != ComputeLane::Cores && computed.engine.engine == Engine::Cpu {
+                                computed.idle_card = Some(IdleCardCause::Declined);
+                            }
                             ticket.finish(lane);
                             return Ok(computed);
                         }

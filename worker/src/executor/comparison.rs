@@ -45,6 +45,7 @@ fn ballot_on(finding: &Finding, formula: Formula, elapsed: Duration) -> Result<C
         engine,
         unit,
         note,
+        idle_card: None,
         elapsed,
         audited: None,
         stderr: Vec::new(),

@@ -11,6 +11,7 @@ mod audit;
 mod cards;
 mod comparison;
 mod heavy_queue;
+mod idle_cards;
 mod light_queue;
 mod pools;
 mod units;
@@ -56,6 +57,7 @@ use wire::{
     domain::Engine,
     formula::Formula,
     identity::{NodeId, SecretKey},
+    idle_card::IdleCardCause,
     ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, TASK_BYTES_MAX},
     load::CardLoad,
@@ -120,6 +122,8 @@ pub struct Computed {
     /// The core or card that computed the whole outcome, if one is known to have.
     pub unit: Option<Unit>,
     pub note: CardNote,
+    /// Why no card has computed it, if the worker knows of one.
+    pub idle_card: Option<IdleCardCause>,
     pub elapsed: Duration,
     /// Set for an audit. An audit has no outcome, and `digest` encodes its finding.
     pub audited: Option<Audited>,
@@ -656,6 +660,7 @@ impl Executor {
             checkpoints.yield_room();
         }
         let mut computed = self.store_traced(task, work, traced, start.elapsed())?;
+        computed.idle_card = self.idle_card_cause(task, work.gpu_need);
         if let Some(programs) = programs {
             computed.stderr =
                 std::mem::take(&mut programs.stderr.lock().unwrap_or_else(PoisonError::into_inner));
@@ -732,6 +737,7 @@ impl Executor {
             engine,
             unit,
             note,
+            idle_card: None,
             elapsed,
             audited: None,
             stderr: Vec::new(),

@@ -49,6 +49,11 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     /// Describes all cards that the worker was started with, also those out of service.
     fn cards(&self) -> Vec<UnitIdentity>;
 
+    /// Returns whether the first attempt to list and open the cards is still to end.
+    fn is_opening(&self) -> bool {
+        false
+    }
+
     /// Returns the cards that the worker's own checks have found to compute wrongly.
     fn wrong_cards(&self) -> Vec<Unit>;
 

@@ -6,7 +6,7 @@ use std::{
     time::Instant,
 };
 
-use wire::unit::Unit;
+use wire::{idle_card::IdleCardCause, unit::Unit};
 
 use super::{
     forecast::{LaneFacts, LaneForecast},
@@ -126,6 +126,23 @@ impl LaneBoard {
         if let Some(replica) = self.replicas.get_mut(&number).filter(|replica| replica.lane == Some(lane)) {
             replica.set_progress(progress);
         }
+    }
+
+    /// Says why a replica runs on the cores, by the card that comes closest to taking it.
+    pub(super) fn idle_card_cause(&self, number: u64) -> IdleCardCause {
+        let Some(PlacedReplica { request, .. }) = self.replicas.get(&number) else {
+            return IdleCardCause::Unknown;
+        };
+        let step_s = |lane| self.rates.step_s(&(Arc::clone(&request.routine), lane));
+        let cause =
+            |card: &ServingCard| match (step_s(ComputeLane::Card(card.unit)), step_s(ComputeLane::Cores)) {
+                _ if request.avoided.contains(&card.unit) => IdleCardCause::Declined,
+                (Some(card_s), _) if card_s.is_infinite() => IdleCardCause::Declined,
+                (Some(card_s), Some(cores_s)) if card_s >= cores_s => IdleCardCause::CoresFaster,
+                (Some(_), Some(_)) => IdleCardCause::CoresAhead,
+                _ => IdleCardCause::NotTimed,
+            };
+        self.cards.iter().map(cause).max().unwrap_or(IdleCardCause::OutOfService)
     }
 
     /// Removes a replica that `lane` has computed.

@@ -32,6 +32,7 @@ use wire::{
     ballot::ReplicaId,
     domain::Engine,
     formula::Formula,
+    idle_card::IdleCardCause,
     message::{EngineIntroduction, Lease},
 };
 
@@ -77,6 +78,8 @@ impl PlacerOptions {
 pub struct Placer {
     pub(crate) options: PlacerOptions,
     pub(crate) meter: CardMeter,
+    /// Why an embedded cluster has not listed the card that its machine seems to have.
+    pub(crate) closed_cards: Option<IdleCardCause>,
     board: Mutex<LaneBoard>,
     /// Wakes the replicas after the lanes were chosen anew.
     assigned: watch::Sender<()>,
@@ -92,7 +95,19 @@ impl Placer {
     #[must_use]
     pub fn new(options: PlacerOptions) -> Self {
         let board = Mutex::new(LaneBoard::new(options.prefers_cards, Instant::now()));
-        Self { options, meter: CardMeter::default(), board, assigned: watch::Sender::default() }
+        Self {
+            options,
+            meter: CardMeter::default(),
+            closed_cards: None,
+            board,
+            assigned: watch::Sender::default(),
+        }
+    }
+
+    /// Makes the workers give this cause with their ballots, for as long as they know no card.
+    #[must_use]
+    pub fn with_closed_cards(self, closed_cards: Option<IdleCardCause>) -> Self {
+        Self { closed_cards, ..self }
     }
 
     pub(crate) fn enter(self: &Arc<Self>, request: LaneRequest, gpus: &Arc<dyn Gpus>) -> LaneTicket {
@@ -180,6 +195,11 @@ impl LaneTicket {
                 placer.change(&*gpus, |board| board.end_probe(order, card_s));
             });
         }
+    }
+
+    /// Says why the replica runs on the cores, although a card is in service.
+    pub(crate) fn idle_card_cause(&self) -> IdleCardCause {
+        self.placer.board().idle_card_cause(self.number)
     }
 
     pub(crate) fn decline(&self, lane: ComputeLane) {

@@ -108,7 +108,7 @@ mod tests {
             audit: None,
             trace: None,
         };
-        BundleItem { ballot, outcome: Some(vec![7]), compute_us: 500, unit: None }
+        BundleItem { ballot, outcome: Some(vec![7]), compute_us: 500, unit: None, idle_card: None }
     }
 
     fn lease(index: u64, number: u32, engine: Engine) -> Lease {

@@ -121,7 +121,7 @@ impl Service {
     fn restore_ballot(&mut self, replica: ReplicaId, stored: StoredBallot) {
         let StoredBallot { digest, domain, outcome, compute_us, unit } = stored;
         let ballot = Ballot { replica, worker: self.key.node_id(), digest, domain, audit: None, trace: None };
-        let vote = BundleItem { ballot, outcome, compute_us, unit };
+        let vote = BundleItem { ballot, outcome, compute_us, unit, idle_card: None };
         let Some(holds) = self.store.hold_for(&vote, false) else { return };
         self.await_count(replica, vec![vote], holds);
         self.restored.insert(replica);

@@ -704,8 +704,19 @@ impl Service {
     }
 
     fn ballots(&mut self, replica: ReplicaId, computed: Computed) -> Vec<BundleItem<Ballot>> {
-        let Computed { short, digest, contradiction, formula, engine, unit, note, elapsed, audited, .. } =
-            computed;
+        let Computed {
+            short,
+            digest,
+            contradiction,
+            formula,
+            engine,
+            unit,
+            note,
+            idle_card,
+            elapsed,
+            audited,
+            ..
+        } = computed;
         if *self.domain.device != *engine.device {
             self.domain.device = engine.device.into();
         }
@@ -717,8 +728,8 @@ impl Service {
         let ballot =
             Ballot { replica, worker: self.key.node_id(), digest, domain, audit: audited, trace: None };
         let second = contradiction.map(|digest| Ballot { digest, ..ballot.clone() });
-        let mut all = vec![BundleItem { ballot, outcome: short, compute_us, unit }];
-        all.extend(second.map(|ballot| BundleItem { ballot, outcome: None, compute_us, unit }));
+        let mut all = vec![BundleItem { ballot, outcome: short, compute_us, unit, idle_card }];
+        all.extend(second.map(|ballot| BundleItem { ballot, outcome: None, compute_us, unit, idle_card }));
         all
     }
 

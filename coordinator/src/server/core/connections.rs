@@ -8,6 +8,7 @@ use transport::{CloseCode, Connection};
 use wire::{
     domain::Engine,
     identity::NodeId,
+    idle_card::is_software_adapter,
     load::WorkerLoad,
     message::CoordinatorMessage,
     status::{Liveness, WorkerStatus},
@@ -17,6 +18,8 @@ use wire::{
 #[derive(Default)]
 pub(super) struct NodeConnections {
     workers: BTreeMap<NodeId, ConnectedWorker>,
+    /// The workers that have named a card, and not only software adapters.
+    card_owners: BTreeSet<NodeId>,
     /// By session number.
     clients: BTreeMap<u64, Connection>,
 }
@@ -149,6 +152,12 @@ impl ConnectedWorker {
 impl NodeConnections {
     /// Adds a worker's connection, and closes its previous one.
     pub(super) fn add_worker(&mut self, worker: NodeId, connected: ConnectedWorker) {
+        let mut adapters = connected.units.iter().filter_map(|identity| identity.card.as_ref());
+        if adapters.any(|adapter| !is_software_adapter(&adapter.model)) {
+            self.card_owners.insert(worker);
+        } else {
+            self.card_owners.remove(&worker);
+        }
         if let Some(previous) = self.workers.insert(worker, connected) {
             previous.close(CloseCode::Finished, "the same worker has connected again");
         }
@@ -159,8 +168,13 @@ impl NodeConnections {
         let is_current = self.worker(worker).is_some_and(|connected| connected.session == session);
         if is_current {
             self.workers.remove(&worker);
+            self.card_owners.remove(&worker);
         }
         is_current
+    }
+
+    pub(super) fn card_owners(&self) -> &BTreeSet<NodeId> {
+        &self.card_owners
     }
 
     pub(super) fn worker(&self, worker: NodeId) -> Option<&ConnectedWorker> {

@@ -7,7 +7,7 @@ use record::{ledger::Entry, state::TaskSet};
 use tokio::sync::{oneshot, watch};
 use wire::{digest::Digest, identity::NodeId, ids::JobId, status::JobProgress};
 
-use super::{event::JobResult, job_definition::JobDefinition};
+use super::{event::JobResult, idle_cards::JobCards, job_definition::JobDefinition};
 
 /// The jobs that the vote's state machine holds.
 #[derive(Default)]
@@ -101,6 +101,7 @@ pub(super) struct JobRecord {
     /// The digests of the stored outcomes, both accepted and audited ones.
     pub(super) stored: BTreeSet<Digest>,
     pub(super) is_question: bool,
+    pub(super) cards: JobCards,
     /// The attached file, if this leader has received it and so holds a reference to it.
     pub(super) held_file: Option<Digest>,
     /// The outcome digest and prover of each fetched witness, by task index.
@@ -125,6 +126,7 @@ impl JobRecord {
             stderr: BTreeMap::new(),
             stored: BTreeSet::new(),
             is_question,
+            cards: JobCards::default(),
             held_file: None,
             witnesses: BTreeMap::new(),
             entries: None,

@@ -13,6 +13,7 @@ mod connections;
 mod durable;
 mod event;
 mod fetch;
+mod idle_cards;
 mod inbox;
 mod job_definition;
 mod job_work;
@@ -352,7 +353,7 @@ impl Core {
     /// Counts a ballot. Its inline outcome is retained only if the ballot counts, so a worker can make the
     /// coordinator hold at most one short outcome per leased replica.
     fn on_ballot(&mut self, worker: NodeId, received: BundleItem<AuthenticBallot>) {
-        let BundleItem { ballot, outcome, compute_us, unit } = received;
+        let BundleItem { ballot, outcome, compute_us, unit, idle_card } = received;
         if let Some(finding) = outcome.as_deref().and_then(Finding::from_bytes) {
             return self.on_finding(ballot, finding, compute_us);
         }
@@ -364,6 +365,7 @@ impl Core {
         if let Err(rejected) = self.driver.handle(input, now_ms) {
             return self.count_if_rejected(worker, Err(rejected));
         }
+        self.note_ballot_for_cards(ballot.ballot(), idle_card);
         let card = unit.and_then(|unit| self.introduced_card(worker, unit));
         self.timeline.cast(ballot.ballot(), card, now_ms);
         let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
@@ -423,6 +425,7 @@ impl Core {
                     ticket: ticket.map(|ticket| self.ticket_key.seal(worker, &ticket)),
                 };
                 self.trace_lease(worker, &lease);
+                self.note_lease_for_cards(worker, replica.job);
                 self.lease(worker, lease);
             }
             Output::Pace { worker, heartbeat_ms } => {
@@ -464,6 +467,7 @@ impl Core {
             Output::PlanStage { job } => self.plan_stage_after_searches(job),
             Output::JobOver { job, state } => {
                 info!(%job, ?state, "job over");
+                self.note_passed_over_cards(job);
                 self.deliver_result(job);
                 let definition = self.jobs.get_mut(job).and_then(|record| {
                     record.inline.clear();

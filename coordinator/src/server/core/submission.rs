@@ -49,6 +49,7 @@ impl Core {
         let tasks =
             Box::new(PlannedTasks::new(&definition, submitter(self.state(), submitted.submitter, user)));
         let mut record = JobRecord::new(Some(definition), is_question);
+        record.cards.knows_all_leases = true;
         record.held_file = submitted.file;
         let progress = record.progress.subscribe();
         let (result_sender, result) = oneshot::channel();

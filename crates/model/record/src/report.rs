@@ -10,7 +10,10 @@ use job::{
     policy::{Electorate, Policy},
 };
 use serde::{Deserialize, Serialize};
-use wire::{audited::Audited, domain::FailureDomain, identity::NodeId, ids::JobId, status::JobState};
+use wire::{
+    audited::Audited, domain::FailureDomain, identity::NodeId, idle_card::IdleCardCause, ids::JobId,
+    status::JobState,
+};
 
 use crate::{
     state::{JobNotes, Members, TaskSet},
@@ -63,6 +66,9 @@ pub struct JobReport {
     /// `None` if there were no audits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audits: Option<AuditsReport>,
+    /// `None` if no ballot names a card, and none is known to have been idle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cards: Option<CardsReport>,
     /// The number of items that have failed, such as runs of a program.
     #[serde(default)]
     pub refused_runs: u64,
@@ -108,6 +114,64 @@ pub struct AuditsReport {
     /// The total time that recomputing would have taken in place of each audit, estimated from the provers'
     /// times.
     pub recomputing_s: f64,
+}
+
+/// What the graphics cards did for a job.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Cards"))]
+pub struct CardsReport {
+    /// The other fields in one line, for people.
+    pub summary: String,
+    /// The number of ballots and audits whose engine is `gpu`.
+    pub ballots: u64,
+    /// The number of all ballots and audits.
+    pub all_ballots: u64,
+    /// The number of tasks with a ballot or an audit whose engine is `gpu`.
+    pub tasks: u64,
+    /// The 64 cards with the most ballots.
+    pub by_card: Vec<CardReport>,
+    /// A worker whose cards computed nothing, if the coordinator remembers one.
+    pub idle: Option<IdleCardReport>,
+}
+
+/// The ballots of one worker's cards of one model, or of one card of an embedded cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "CardBallots"))]
+pub struct CardReport {
+    /// The model and its driver.
+    pub device: String,
+    /// Whether that is a known software adapter, which computes on the CPU.
+    pub software: bool,
+    /// The worker's name. Null in an embedded cluster.
+    pub name: Option<String>,
+    /// The worker's key, in hexadecimal. Null in an embedded cluster.
+    pub worker: Option<String>,
+    /// The number of the card, in an embedded cluster.
+    pub shared_card: Option<u16>,
+    /// Includes the audits.
+    pub ballots: u64,
+    pub tasks: u64,
+    pub audits: u64,
+    /// The number of its ballots against an accepted value.
+    pub outvoted: u64,
+    /// The number of its ballots on tasks without an accepted value.
+    pub unaccepted: u64,
+    /// The number of its ballots that arrived after the verdict.
+    pub late: u64,
+    /// The mean of the card's shares in its ballots, rounded down. Null unless all of them give one.
+    pub card_percent: Option<u64>,
+}
+
+/// Why a worker's cards computed nothing. No signature covers it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "IdleCard"))]
+pub struct IdleCardReport {
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
+    pub cause: IdleCardCause,
+    /// The worker's name.
+    pub name: String,
+    /// The worker's key, in hexadecimal.
+    pub worker: String,
 }
 
 /// A worker that signed an accepted digest of the job, for its own computation or for an audit.
@@ -255,6 +319,9 @@ pub struct ReportContext {
     /// When and why the value was removed.
     pub removed: Option<String>,
     pub outcomes: OutcomeFindings,
+    /// Why the cards of some workers computed nothing. Only the leader that ran the job knows that.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub idle_cards: BTreeMap<NodeId, IdleCardCause>,
 }
 
 /// The facts that the coordinator derived from the outcomes themselves.

@@ -14,6 +14,7 @@ use crate::{
     digest::Digest,
     domain::FailureDomain,
     identity::{NodeId, SecretKey, Signature},
+    idle_card::IdleCardCause,
     limits::NAME_BYTES_MAX,
     terse::{self, NumberedFields, Terse, TerseForm},
     unit::Unit,
@@ -29,6 +30,8 @@ pub struct BundleItem<B> {
     pub compute_us: u64,
     /// The core or card that computed the outcome, if it was a single one. The signature does not cover it.
     pub unit: Option<Unit>,
+    /// Why the worker's cards have not computed the outcome. The signature does not cover it either.
+    pub idle_card: Option<IdleCardCause>,
 }
 
 /// Ballots of one worker under one signature.
@@ -53,12 +56,15 @@ struct PackedBallot {
     audit: Option<Audited>,
     #[serde(default)]
     unit: Option<Unit>,
+    #[serde(default)]
+    idle_card: Option<IdleCardCause>,
 }
 
 impl TerseForm for PackedBallot {
     fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { replica, digest, domain, outcome, compute_us, audit, unit } = self;
-        let mut fields = NumberedFields::begin(serializer, 5, &[audit.is_some(), unit.is_some()])?;
+        let Self { replica, digest, domain, outcome, compute_us, audit, unit, idle_card } = self;
+        let optional = [audit.is_some(), unit.is_some(), idle_card.is_some()];
+        let mut fields = NumberedFields::begin(serializer, 5, &optional)?;
         fields.required(&Terse(replica))?;
         fields.required(digest)?;
         fields.required(domain)?;
@@ -66,6 +72,7 @@ impl TerseForm for PackedBallot {
         fields.required(compute_us)?;
         fields.optional(audit.as_ref())?;
         fields.optional(unit.as_ref())?;
+        fields.optional(idle_card.as_ref())?;
         fields.end()
     }
 }
@@ -95,7 +102,7 @@ impl BallotBundle {
         let signature = sign_together(cast.iter().map(|cast| &cast.ballot), key);
         let mut domains: Vec<FailureDomain> = Vec::new();
         let pack = |cast: BundleItem<Ballot>| {
-            let BundleItem { ballot, outcome, compute_us, unit } = cast;
+            let BundleItem { ballot, outcome, compute_us, unit, idle_card } = cast;
             let Ballot { replica, digest, domain, audit, .. } = ballot;
             // Search from the end, because the match is almost always the last domain.
             let index = domains.iter().rposition(|known| *known == domain).unwrap_or_else(|| {
@@ -103,7 +110,7 @@ impl BallotBundle {
                 domains.len() - 1
             });
             let domain = u32::try_from(index).unwrap_or(u32::MAX);
-            PackedBallot { replica, digest, domain, outcome, compute_us, audit, unit }
+            PackedBallot { replica, digest, domain, outcome, compute_us, audit, unit, idle_card }
         };
         let ballots = cast.into_iter().map(pack).collect();
         Self { domains, ballots, signature }
@@ -138,19 +145,20 @@ impl BallotBundle {
         }
         let mut unpacked = Vec::with_capacity(ballots.len());
         let mut attachments = Vec::with_capacity(ballots.len());
-        for PackedBallot { replica, digest, domain, outcome, compute_us, audit, unit } in ballots {
+        for PackedBallot { replica, digest, domain, outcome, compute_us, audit, unit, idle_card } in ballots {
             let known = domains.get(domain as usize);
             let domain = known.ok_or(BundleError::UnknownDomain { domain, domains: domains.len() })?.clone();
             unpacked.push(Ballot { replica, worker, digest, domain, audit, trace: None });
-            attachments.push((outcome, compute_us, unit));
+            attachments.push((outcome, compute_us, unit, idle_card));
         }
         let authentic = authenticate_together(unpacked, worker, signature)?;
         let cast = authentic.into_iter().zip(attachments);
-        let cast = cast.map(|(ballot, (outcome, compute_us, unit))| BundleItem {
+        let cast = cast.map(|(ballot, (outcome, compute_us, unit, idle_card))| BundleItem {
             ballot,
             outcome,
             compute_us,
             unit,
+            idle_card,
         });
         Ok(cast.collect())
     }

@@ -26,6 +26,7 @@ pub mod health;
 pub mod hexadecimal;
 pub mod history;
 pub mod identity;
+pub mod idle_card;
 pub mod ids;
 pub mod job_work;
 pub mod key_change;

@@ -164,6 +164,9 @@ impl Answered {
             "worth": self.report.worth,
             "elapsed_ms": elapsed_ms,
         });
+        if let Some(cards) = &self.report.cards {
+            object["cards"] = json!(cards);
+        }
         if let Some(table) = &self.table {
             object["table"] = json!(table);
         }

@@ -75,6 +75,9 @@ pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration) -> Value {
     if let Some(assessment) = written.assessment.as_deref() {
         summary[assessment.json_key()] = assessment_json(assessment);
     }
+    if let Some(cards) = &report.cards {
+        summary["cards"] = json!(cards);
+    }
     if let Some(path) = continuing_job(written) {
         summary["continue"] = json!(path);
     }
@@ -186,11 +189,18 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
     for dissenter in &report.dissenters {
         let _ = writeln!(text, "{}", dissenter_text(dissenter));
     }
-    let _ = writeln!(text, "worth: {}", report.worth);
+    let _ = writeln!(text, "{}", cards_and_worth(report));
     if let Some(aside) = &written.moved_aside {
         let _ = writeln!(text, "an earlier result was moved to {}", aside.display());
     }
     text
+}
+
+/// Formats the last lines of a vote: what the cards did, if there are any, and what the agreement is worth.
+#[must_use]
+pub fn cards_and_worth(report: &JobReport) -> String {
+    let cards = report.cards.as_ref().map(|cards| format!("cards: {}\n", printable(&cards.summary)));
+    format!("{}worth: {}", cards.unwrap_or_default(), report.worth)
 }
 
 /// Lists the first answers that are false or refused, and the first runs that were refused.

@@ -47,6 +47,8 @@ pub(crate) struct GpuPool {
     /// Unset until the adapters are listed.
     slots: OnceLock<Vec<Arc<GpuSlot>>>,
     options: GpuOptions,
+    /// Whether the first attempt to open the cards has ended.
+    has_opened: AtomicBool,
     /// Whether the drill has already destroyed a device.
     drilled: AtomicBool,
     is_released: Mutex<bool>,
@@ -91,6 +93,7 @@ impl GpuPool {
                 scope.spawn(move || open_card(slot, admission));
             }
         });
+        self.has_opened.store(true, Ordering::Release);
     }
 
     /// For a driver that has failed while it listed its adapters. Tries that again until it works, and then opens the
@@ -235,6 +238,10 @@ impl Gpus for GpuPool {
 
     fn cards(&self) -> Vec<UnitIdentity> {
         self.slots().map(|slot| slot.adapter.identity.clone()).collect()
+    }
+
+    fn is_opening(&self) -> bool {
+        !self.has_opened.load(Ordering::Acquire)
     }
 
     fn wrong_cards(&self) -> Vec<Unit> {

@@ -170,7 +170,13 @@ impl<D: SimDecider> World<D> {
         let worker = &mut self.workers[number as usize];
         for digest in std::iter::once(answer.digest).chain(answer.contradiction) {
             let ballot = worker.ballot(voter, &answer.work, digest);
-            worker.outbox.cast(BundleItem { ballot, outcome: None, compute_us: COMPUTE_US, unit: None });
+            worker.outbox.cast(BundleItem {
+                ballot,
+                outcome: None,
+                compute_us: COMPUTE_US,
+                unit: None,
+                idle_card: None,
+            });
         }
     }
 

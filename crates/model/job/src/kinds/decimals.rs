@@ -37,6 +37,7 @@ pub(crate) trait Decimals: Clone + Into<Task> + fmt::Debug + Send + Sync + 'stat
 
 /// Below this number of decimals, no product is long enough to benefit from a GPU.
 const GPU_DECIMALS_MIN: u64 = 1_000_000;
+pub(crate) const TOO_FEW_FOR_A_GPU: &str = "fewer than a million decimals are too small a job for one";
 
 pub(crate) fn engines(decimals: u64) -> &'static [Engine] {
     if decimals < GPU_DECIMALS_MIN { &[Engine::Cpu] } else { &[Engine::Cpu, Engine::Gpu] }
@@ -138,6 +139,10 @@ impl<D: Decimals> TaskList for OneTask<D> {
 
     fn has_kernel(&self) -> bool {
         self.task(0).is_some_and(|task| task.engines().contains(&Engine::Gpu))
+    }
+
+    fn kernel_obstacle(&self) -> Option<String> {
+        (!self.has_kernel()).then(|| TOO_FEW_FOR_A_GPU.to_owned())
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {

@@ -297,6 +297,11 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
         false
     }
 
+    /// Says why some tasks have no kernel, in words that follow `since`. `None` if nothing but their size can be the reason.
+    fn kernel_obstacle(&self) -> Option<String> {
+        (!self.has_kernel()).then(|| "no kernel computes a job of this kind".to_owned())
+    }
+
     /// Returns the items of a task that have failed, by its accepted outcome. The report counts them and names the
     /// first few. It costs a pass over all outcomes, so only a job with [`ValueForm::Output`] is asked.
     fn failed_items(&self, _index: u64, _outcome: &Outcome) -> Vec<FailedItem> {

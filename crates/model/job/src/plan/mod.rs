@@ -281,6 +281,12 @@ impl Plan {
         self.tasks.has_kernel()
     }
 
+    /// Says why some tasks have no GPU kernel, in words that follow `since`. `None` if nothing but their size can be the reason.
+    #[must_use]
+    pub fn kernel_obstacle(&self) -> Option<String> {
+        self.tasks.kernel_obstacle()
+    }
+
     /// Describes the whole job for display.
     #[must_use]
     pub fn description(&self) -> String {

@@ -113,6 +113,7 @@ fn items(size: u64) -> Vec<BundleItem<Ballot>> {
         outcome: outcome(index),
         compute_us: index,
         unit: None,
+        idle_card: None,
     };
     (0..size).map(item).collect()
 }
@@ -123,8 +124,8 @@ fn opened(bundle: BallotBundle) -> Result<Vec<BundleItem<Ballot>>, BundleError> 
     let received = bundle.open(key(1).node_id())?;
     let plain = received.into_iter().map(|item| {
         assert!(item.ballot.signed().is_authentic(), "each ballot verifies on its own");
-        let BundleItem { ballot, outcome, compute_us, unit } = item;
-        BundleItem { ballot: ballot.ballot().clone(), outcome, compute_us, unit }
+        let BundleItem { ballot, outcome, compute_us, unit, idle_card } = item;
+        BundleItem { ballot: ballot.ballot().clone(), outcome, compute_us, unit, idle_card }
     });
     Ok(plain.collect())
 }

@@ -5,6 +5,7 @@
 //! questions and for older clients.
 
 mod ballot_index;
+mod card_work;
 mod cards;
 mod stages;
 mod sums;
@@ -26,7 +27,7 @@ use record::{
     verdict::{TaskCertificate, Verdict},
 };
 use serde::Serialize;
-use wire::{ballot::SignedBallot, status::JobState};
+use wire::{ballot::SignedBallot, identity::NodeId, status::JobState};
 
 pub(crate) use self::stages::StageEntries;
 pub use self::{
@@ -148,6 +149,10 @@ impl Reporter {
     /// If a temporary file cannot be created or written.
     pub fn begin(&self) -> io::Result<ReportDraft> {
         self.begin_with(self.plan.tasks())
+    }
+
+    fn name_of(&self, worker: NodeId) -> String {
+        self.context.members.workers.get(&worker).map_or_else(|| worker.short(), |known| known.name.clone())
     }
 
     fn begin_with(&self, tasks: u64) -> io::Result<ReportDraft> {

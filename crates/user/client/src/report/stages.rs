@@ -53,8 +53,9 @@ impl StageEntries {
             over_ms: verdicts().next_back().map_or(began_ms, |entry| entry.at_ms),
             ..job.context.clone()
         };
-        // The job's report names the quarantines, which belong to no stage.
+        // The job's report names the quarantines and the idle cards, which belong to no stage.
         context.notes.quarantines.clear();
+        context.idle_cards.clear();
         let reporter = Reporter { plan: job.plan.clone(), policy: job.policy.clone(), context, ..*job };
         let mut draft = reporter.begin_with(stage.plan.tasks())?;
         entries().try_for_each(|entry| reporter.add(&mut draft, entry.clone()))?;

@@ -17,6 +17,7 @@ use wire::{
 
 use super::{
     BallotFiles, Reporter,
+    card_work::CardWork,
     cards::CardSums,
     tasks::FinishedTask,
     worth::{FormulaCaveats, Independence},
@@ -40,6 +41,7 @@ pub(super) struct ReportSums {
     compute_us: u64,
     audits: AuditSums,
     cards: CardSums,
+    card_work: CardWork,
     independence: Independence,
     caveats: FormulaCaveats,
     supporters: BTreeMap<NodeId, SupporterReport>,
@@ -78,6 +80,7 @@ impl ReportSums {
         self.corrections += task.corrected.len() as u64;
         self.compute_us += task.ballots.values().map(|(cast, _)| cast.compute_us).sum::<u64>();
         self.audits.add(task);
+        self.card_work.add(task);
         for worker in task.equivocations.keys() {
             self.dissenter(job, *worker).equivocations += 1;
         }
@@ -196,6 +199,7 @@ impl ReportSums {
             elapsed_s: seconds(job.context.over_ms.saturating_sub(job.context.submitted_ms)),
             compute_s: micro_to_seconds(self.compute_us),
             audits: self.audits.report(),
+            cards: self.card_work.report(job, tasks),
             refused_runs: job.context.outcomes.refused_runs,
             first_refused,
             verdicts: Vec::new(),
@@ -260,10 +264,6 @@ impl Reporter {
             audit: ballot.audit,
             late,
         }
-    }
-
-    fn name_of(&self, worker: NodeId) -> String {
-        self.context.members.workers.get(&worker).map_or_else(|| worker.short(), |known| known.name.clone())
     }
 }
 

@@ -201,8 +201,11 @@ impl ResultPage<'_> {
     }
 
     fn write_workers(&self, out: &mut impl Write) -> io::Result<()> {
-        let JobReport { supporters, dissenters, worth, .. } = self.report;
+        let JobReport { supporters, dissenters, worth, cards, .. } = self.report;
         writeln!(out, "<h2>Who agreed</h2>\n<p>{}</p>", Sentence(worth))?;
+        if let Some(cards) = cards {
+            writeln!(out, "<p>{}</p>", Sentence(&cards.summary))?;
+        }
         let mut supporters: Vec<_> = supporters.iter().collect();
         supporters.sort_by_key(|supporter| (std::cmp::Reverse(supporter.tasks), &supporter.name));
         if !supporters.is_empty() {

@@ -473,6 +473,10 @@ impl TaskList for ClaimTasks {
         self.window.is_some() || self.first.iter().any(|task| task.engines().contains(&Engine::Gpu))
     }
 
+    fn kernel_obstacle(&self) -> Option<String> {
+        (!self.has_kernel()).then(|| crate::kinds::decimals::TOO_FEW_FOR_A_GPU.to_owned())
+    }
+
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
         Box::new(VerdictAssembler::new(self, self.count()))
     }

@@ -10,6 +10,9 @@ use super::{
 };
 use crate::file::quoted;
 
+/// A result looks among so many statements for one without a kernel.
+const OBSTACLE_STATEMENTS_MAX: usize = 64;
+
 /// How the workers will compute one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct StatementForecast {
@@ -23,6 +26,9 @@ pub struct StatementForecast {
     pub gpu: bool,
     /// The same in words, with the reasons.
     pub notes: Vec<String>,
+    /// The first reason in `notes` why it is not run on a GPU.
+    #[serde(skip)]
+    gpu_obstacle: Option<String>,
 }
 
 impl ExpressionPlan {
@@ -42,6 +48,20 @@ impl ExpressionPlan {
         let others = u64::from(all).saturating_sub(first.len() as u64);
         (first, others)
     }
+
+    /// Names the first statement that has no kernel, with the reason.
+    pub(super) fn first_kernel_obstacle(&self) -> Option<String> {
+        let (first, others) = self.forecasts(OBSTACLE_STATEMENTS_MAX);
+        let named = first.iter().find_map(|forecast| {
+            let obstacle = forecast.gpu_obstacle.as_ref()?;
+            Some(match first.len() {
+                1 => format!("the statement has no kernel: {obstacle}"),
+                _ => format!("expression {} has no kernel: {obstacle}", forecast.expression),
+            })
+        });
+        named
+            .or_else(|| (others > 0).then(|| "its tasks are too small for one, or have no kernel".to_owned()))
+    }
 }
 
 /// `completed` is the statement with the definitions that it uses.
@@ -54,11 +74,13 @@ fn forecast(unit: &SplitUnit, expression: u32, written: &str, completed: &str) -
         sieved: false,
         gpu: false,
         notes: Vec::new(),
+        gpu_obstacle: None,
     };
     let scans = match expected_scans(unit, completed) {
         Ok(scans) => scans,
         Err(obstacle) => {
             forecast.notes.push(format!("not shared, not sieved and not run on a GPU, since {obstacle}"));
+            forecast.gpu_obstacle = Some(obstacle);
             return forecast;
         }
     };
@@ -68,6 +90,7 @@ fn forecast(unit: &SplitUnit, expression: u32, written: &str, completed: &str) -
         let obstacle = expected.scan.kernel_obstacle();
         forecast.sieved |= matches!(sieving, Sieving::Sieved(_));
         forecast.gpu |= obstacle.is_none();
+        forecast.gpu_obstacle = forecast.gpu_obstacle.or_else(|| obstacle.as_ref().map(ToString::to_string));
         let gpu = obstacle.map_or_else(
             || "run on a GPU, where a worker has one".to_owned(),
             |obstacle| format!("not run on a GPU, since {obstacle}"),

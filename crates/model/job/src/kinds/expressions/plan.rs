@@ -236,6 +236,10 @@ impl TaskList for ExpressionPlan {
         self.split.has_kernel
     }
 
+    fn kernel_obstacle(&self) -> Option<String> {
+        self.first_kernel_obstacle()
+    }
+
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
         Box::new(LineAssembler::new(&self.split, Vec::new()))
     }
