@@ -26,6 +26,8 @@ VARYING = [
 ]
 #: The CPU on which the manual's examples were run.
 SHOWN_CPU = "AMD EPYC"
+#: The line that a result gains on a machine with a card.
+IDLE_CARD = re.compile(r"^cards: No ballot came from a card.*\n", re.MULTILINE)
 BALLOT = re.compile(r"  \S+ .*\b(?:agrees|dissents|passes|not needed)\b.*")
 
 
@@ -62,6 +64,7 @@ def missing_lines(command, printed):
 def difference(command, output, errors):
     """Says how the output differs from the page, or returns `None`."""
     vary = command.figures_vary
+    output = IDLE_CARD.sub("", output)
     shown_ballots = masked_lines(filter(BALLOT.fullmatch, command.shown), vary)
     printed_ballots = masked_lines(filter(BALLOT.fullmatch, output.splitlines()), vary)
     shown = masked_lines((line for line in command.shown if not BALLOT.fullmatch(line)), vary)

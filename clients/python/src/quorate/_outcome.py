@@ -262,6 +262,11 @@ class Outcome(Convertible):
         return str(self.report["worth"])
 
     @property
+    def cards(self) -> str | None:
+        """What the graphics cards did, or why they did nothing, in a sentence. `None` if there were none."""
+        return str(self.report["cards"]["summary"]) if "cards" in self.report else None
+
+    @property
     def answers(self) -> Answers:
         """Of a job with expressions: a dictionary with `expression` and `answer` for each, in their order.
 
@@ -295,6 +300,8 @@ class Outcome(Convertible):
         conclusion = self.conclusion
         answer = "; ".join((conclusion._headline(), *conclusion.remarks))
         rows = {"job": self.report["job"], "answer": answer, "value": self._shown_value(), "worth": self.worth}
+        if self.cards:
+            rows["cards"] = self.cards
         if self.dissenters:
             rows["outvoted"] = "; ".join(map(str, self.dissenters))
         return rows
@@ -302,7 +309,8 @@ class Outcome(Convertible):
     def __repr__(self) -> str:
         rows = self._rows()
         outvoted = "; outvoted: {outvoted}" if "outvoted" in rows else ""
-        return visible(("<{job}: {answer}; value: {value} ({worth})" + outvoted + ">").format_map(rows))
+        cards = "; cards: {cards}" if "cards" in rows else ""
+        return visible(("<{job}: {answer}; value: {value} ({worth})" + cards + outvoted + ">").format_map(rows))
 
     def _repr_html_(self) -> str:
         """A table for notebooks."""

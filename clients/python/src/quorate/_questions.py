@@ -92,6 +92,8 @@ class _Reply(Answer):
 
     def _facts(self) -> list[tuple[str, str]]:
         vote = [("worth", self["worth"])] if "worth" in self else []
+        if "cards" in self:
+            vote.append(("cards", self["cards"]["summary"]))
         if outvoted := [ballot["name"] for ballot in self.get("ballots", ()) if ballot.get("right") is False]:
             vote.append(("outvoted", ", ".join(dict.fromkeys(outvoted))))
         if "table" not in self:

@@ -152,8 +152,9 @@ impl ConnectedWorker {
 impl NodeConnections {
     /// Adds a worker's connection, and closes its previous one.
     pub(super) fn add_worker(&mut self, worker: NodeId, connected: ConnectedWorker) {
-        let mut adapters = connected.units.iter().filter_map(|identity| identity.card.as_ref());
-        if adapters.any(|adapter| !is_software_adapter(&adapter.model)) {
+        let mut adapters = connected.units.iter().filter(|identity| identity.unit.engine() == Engine::Gpu);
+        if adapters.any(|adapter| adapter.card.as_ref().is_none_or(|card| !is_software_adapter(&card.model)))
+        {
             self.card_owners.insert(worker);
         } else {
             self.card_owners.remove(&worker);
