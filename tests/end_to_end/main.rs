@@ -53,6 +53,7 @@ mod organisation;
 mod outages;
 mod outlines;
 mod owners_first;
+mod owners_memory;
 mod packaged_scripts;
 mod partitions;
 mod peer_links;

@@ -30,7 +30,7 @@ use worker::{
         awake::StayAwake,
         gpus::Gpus as _,
         identity::MachineIdentity,
-        memory::{self, AddressSpaceTooSmall},
+        memory::{self, AddressSpaceTooSmall, MemoryLoan},
     },
     placement::{Placer, PlacerOptions},
     programs::{NoSandbox, Sandboxes},
@@ -330,6 +330,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     });
     let threads = arguments.computing.threads.unwrap_or_else(config::threads_available);
     memory::check_address_space(threads, config::threads_available())?;
+    memory::borrow(MemoryLoan { bound_bytes: arguments.computing.memory.map(|size| size.0), threads });
     let certificates = arguments.certificates.files()?;
     let config = WorkerConfig {
         turns: None,

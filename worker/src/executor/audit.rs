@@ -60,7 +60,7 @@ impl Executor {
             |what: &str, error: BlobError| NotComputed::Failed(format!("the {what} did not arrive: {error}"));
         let task = obtain_task(work.replica.task, bytes, &connection).await?;
         // The reservation also covers the fetched blobs.
-        let memory = self.reserve(engine::audit_memory_bytes(&task, order.formula), &work.control).await?;
+        let memory = self.reserve(engine::audit_memory_bytes(&task, order.formula), &work).await?;
         let name = BlobName::Outcome(order.outcome);
         let outcome = blob::fetch(&connection, name, task.outcome_bytes_max()).await;
         let outcome = outcome.map_err(|error| failed("outcome to be audited", error))?;

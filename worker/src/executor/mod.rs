@@ -345,6 +345,14 @@ impl Executor {
         self.has_cards.then(|| self.placer.meter.enter(route()))
     }
 
+    /// Drops the caches whose memory is needed elsewhere.
+    pub(crate) fn review_caches(&self) {
+        self.scans.review(Instant::now());
+        if let Some(programs) = &self.programs {
+            programs.review_memory(self.threads);
+        }
+    }
+
     /// Drops what earlier tasks have left for later ones. Stored outcomes stay, because no lease is answered from them.
     ///
     /// # Errors
@@ -478,8 +486,7 @@ impl Executor {
     }
 
     async fn reserve_for(&self, task: &Task, work: &ReplicaWork) -> Result<Option<Reservation>, NotComputed> {
-        self.reserve(engine::memory_bytes(task, work.formula, work.witness, self.threads), &work.control)
-            .await
+        self.reserve(engine::memory_bytes(task, work.formula, work.witness, self.threads), work).await
     }
 
     /// Returns `None` unless this worker takes turns, and the task is long arithmetic.
@@ -542,12 +549,12 @@ impl Executor {
 
     /// Returns whether a task that was too large, needing `bytes`, would fit now.
     pub fn fits_again(&self, bytes: u64) -> bool {
-        memory::fits_again(bytes, self.threads)
+        memory::available_bytes(self.threads).is_none_or(|available_bytes| bytes <= available_bytes)
     }
 
     /// Waits until `bytes` of memory are available, and reserves them.
-    async fn reserve(&self, bytes: u64, control: &Control) -> Result<Option<Reservation>, NotComputed> {
-        memory::reserve(bytes, self.threads, control).await.map_err(|error| match error {
+    async fn reserve(&self, bytes: u64, work: &ReplicaWork) -> Result<Option<Reservation>, NotComputed> {
+        memory::reserve(work.replica, bytes, self.threads, &work.control).await.map_err(|error| match error {
             NoMemory::Cancelled => NotComputed::Cancelled,
             NoMemory::TooLarge(error) => NotComputed::TooLarge(error),
         })

@@ -10,10 +10,7 @@ use wire::{
     message::{Hello, Introduction, WorkerContinuity, WorkerIntroduction},
 };
 
-use crate::{
-    config::{WorkerConfig, threads_available},
-    machine::memory,
-};
+use crate::{config::WorkerConfig, machine::memory};
 
 /// The work that a worker wants to go on with.
 #[derive(Debug, Default)]
@@ -31,7 +28,7 @@ pub(super) fn opening(config: &WorkerConfig, resumption: Resumption) -> Opening 
         build: WorkerConfig::build(),
         slots: config.slots(),
         resumes: resumption.replicas,
-        memory_bytes: memory::available_bytes(threads_available()),
+        memory_bytes: memory::offered_bytes(config.heavy_threads()),
         capabilities: worker_capabilities(config.sandboxes.is_some().then_some(&SANDBOX).as_slice()),
         wrong_cards: config.gpus.wrong_cards(),
         drops_caches: true,

@@ -1,65 +1,94 @@
-//! Measures the memory available for tasks and tracks their reservations.
+//! Decides how much memory the tasks may have, and tracks their reservations.
 //!
 //! GMP aborts the process if an allocation fails. Each task therefore reserves an upper bound
 //! ([`compute::engine::memory_bytes`]) before it starts. A task that does not fit alongside the running tasks
 //! waits for them. A task that would not fit even alone is refused, with the needed and the available size.
+//! Memory that a running task has allocated counts once, as part of its reservation. All workers in a process share
+//! one `MemoryBudget`.
 //!
-//! On Linux, the tightest of these limits applies: the machine's memory, the kernel's commit limit under
-//! `vm.overcommit_memory = 2`, `memory.max` and `memory.high` of the enclosing cgroups, and the limits on
-//! address space and data (`ulimit -v`, `ulimit -d`). Memory that a running task has allocated counts once,
-//! as part of its reservation. Allocators reuse address space and never return it, so the last two limits are
-//! measured once, before the first task. All workers in a process share one `MemoryBudget`.
+//! A command that computes for its own user may take all that the system gives, including swap. A worker that joins a
+//! cluster only [borrows](borrow) the memory: it stays within its bound, takes only free physical memory, and leaves the
+//! owner a reserve. Caches and cards can do with less, so in every process they take only such memory.
 
 use std::{
-    fs,
     num::NonZeroUsize,
-    path::Path,
-    sync::{LazyLock, Mutex, MutexGuard, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 
 use arithmetic::control::Control;
+use cli::byte_size::ByteSize;
 use compute::engine::EXPRESSION_BYTES;
-use screening::machine::cgroups::cgroup_directories;
-use system::machine::MemoryBound;
-use wire::memory::TooLarge;
+use system::machine::{MachineMemory, MemoryBound};
+use wire::{ballot::ReplicaId, memory::TooLarge};
 
-use super::process_limits::{self, ProcessLimit, ProcessLimits};
+use super::memory_limits::MemoryLimits;
+pub use super::memory_limits::{AddressSpaceTooSmall, check_address_space, reexec_if_memory_limited};
 
 /// How often a task that waits for memory retries and checks for cancellation.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// How often a task that has waited for others retries if it then seems too large. The allocator may take some seconds to
 /// return their memory to the system.
 const RETRIES_AFTER_WAITING: u32 = 50;
-/// The address space that a worker uses before its first task, excluding thread stacks.
-const START_BYTES: u64 = 8 * 1024 * 1024;
-/// The address space of one thread's stack.
-const THREAD_BYTES: u64 = 2 * 1024 * 1024 + 64 * 1024;
+/// How often a task retries while other programs hold its memory. Without these retries, the worker would refuse the tasks of
+/// a large job as fast as the coordinator can lease them.
+const RETRIES_WHILE_HELD: u32 = 10;
 /// A cache takes at most one part in this many of the memory that is not reserved.
 const SPARE_SHARE: u64 = 3;
+/// The owner's reserve is one part in this many of the machine's memory, up to [`OWNER_RESERVE_BYTES_MAX`].
+const OWNER_SHARE: u64 = 10;
+const OWNER_RESERVE_BYTES_MAX: u64 = 2_000_000_000;
+/// While programs run, each cache of the sandboxes keeps at most one part in this many of the bound for other programs.
+const SANDBOX_CACHE_SHARE: u64 = 16;
 
 /// When a task last found the memory reserved by others.
 static AWAITED_AT: Mutex<Option<Instant>> = Mutex::new(None);
-static MEMORY: MemoryBudget = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
-/// The address space that was free before the first task, if it is limited.
-static ADDRESS_SPACE: LazyLock<Option<u64>> = LazyLock::new(|| address_space().map(|bound| bound.free));
+static MEMORY: Mutex<MemoryBudget> = Mutex::new(MemoryBudget::EMPTY);
+
+/// The terms on which a worker uses the memory of its owner's machine.
+#[derive(Debug, Clone, Copy)]
+pub struct MemoryLoan {
+    /// The value of `--memory`.
+    pub bound_bytes: Option<u64>,
+    pub threads: NonZeroUsize,
+}
 
 #[derive(Debug)]
 struct MemoryBudget {
-    state: Mutex<ReservedMemory>,
-}
-
-#[derive(Debug)]
-struct ReservedMemory {
-    /// The bytes that running tasks have reserved.
+    /// `None` if the process computes for its own user.
+    loan: Option<MemoryLoan>,
+    /// The sum of all reservations.
     reserved: u64,
-    /// The bytes that the process used when no task was running.
-    idle: u64,
+    /// The part of that which cards hold. It does not show in the memory of this process.
+    on_cards: u64,
+    /// The bytes of each replica that has a reservation.
+    replicas: Vec<(ReplicaId, u64)>,
+    /// The machine's memory when no task was running.
+    idle: Option<MachineMemory>,
 }
 
-/// The bytes reserved for a running task. They are released on drop.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum MemoryHolder {
+    Replica(ReplicaId),
+    Card,
+    Other,
+}
+
+/// The memory that a reservation may draw on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum MemoryReach {
+    /// All that the system gives.
+    Allocatable,
+    /// Free physical memory beyond the owner's reserve.
+    Unused,
+}
+
+/// Reserved bytes. They are released on drop.
 #[derive(Debug)]
-pub(crate) struct Reservation(u64);
+pub struct Reservation {
+    bytes: u64,
+    holder: MemoryHolder,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NoMemory {
@@ -68,91 +97,211 @@ pub(crate) enum NoMemory {
     TooLarge(TooLarge),
 }
 
-/// What limits the memory of tasks. A limit that the system does not report is `None`.
-#[derive(Clone, Copy)]
-struct MemoryLimits {
-    memory: Option<MemoryBound>,
-    /// The bytes that were free before the first task.
-    address_space: Option<u64>,
+fn budget() -> MutexGuard<'static, MemoryBudget> {
+    MEMORY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl MemoryLimits {
-    fn now() -> Self {
-        Self { memory: memory(), address_space: *ADDRESS_SPACE }
-    }
+/// Expressions reserve nothing, so this leaves space for one on each thread, up to half of the total.
+fn without_headroom(total_bytes: u64, threads: NonZeroUsize) -> u64 {
+    total_bytes - EXPRESSION_BYTES.saturating_mul(threads.get() as u64).min(total_bytes / 2)
 }
 
 impl MemoryBudget {
-    fn lock(&self) -> MutexGuard<'_, ReservedMemory> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    const EMPTY: Self = Self { loan: None, reserved: 0, on_cards: 0, replicas: Vec::new(), idle: None };
+
+    /// Must be called under the lock, so that the figures match the reservations.
+    fn measure(&mut self) -> MemoryLimits {
+        let limits = MemoryLimits::now();
+        if self.reserved == 0 {
+            self.idle = limits.machine;
+        }
+        limits
     }
 
-    /// Reserves `needed_bytes`. Returns `Ok(None)` if the task must wait for other tasks, and an error if it
-    /// would not fit even alone.
-    fn try_reserve(
+    fn bound_bytes(&self) -> Option<u64> {
+        self.loan?.bound_bytes
+    }
+
+    fn reach_of_tasks(&self) -> MemoryReach {
+        if self.loan.is_some() { MemoryReach::Unused } else { MemoryReach::Allocatable }
+    }
+
+    /// Returns the memory that stays free for the owner. A bound near the machine's size lessens it.
+    fn owner_reserve_bytes(&self, machine: MachineMemory) -> u64 {
+        let beyond_bound = machine.installed_bytes.saturating_sub(self.bound_bytes().unwrap_or(0));
+        (machine.installed_bytes / OWNER_SHARE).min(OWNER_RESERVE_BYTES_MAX).min(beyond_bound)
+    }
+
+    /// Returns the bytes that a borrowing worker would have for tasks if other programs used none.
+    fn capacity(&self, threads: NonZeroUsize, limits: MemoryLimits) -> Option<u64> {
+        let lendable =
+            limits.machine.map(|machine| machine.installed_bytes - self.owner_reserve_bytes(machine));
+        let all = [lendable, limits.ceiling_bytes, limits.address_space, self.bound_bytes()];
+        Some(without_headroom(all.into_iter().flatten().min()?, threads))
+    }
+
+    /// Returns the bytes that would be available for tasks if none were running. `unseen_bytes` of the reservations count as
+    /// allocated outside this process.
+    fn available(
+        &self,
+        reach: MemoryReach,
+        threads: NonZeroUsize,
+        limits: MemoryLimits,
+        unseen_bytes: u64,
+    ) -> u64 {
+        let without_tasks = |now: MemoryBound, idle: MemoryBound| {
+            let allocated = now.own.saturating_sub(idle.own).saturating_add(unseen_bytes);
+            now.free.saturating_add(allocated.min(self.reserved))
+        };
+        let of_machine = limits.machine.map(|machine| {
+            let idle = self.idle.unwrap_or(machine);
+            let allocatable = without_tasks(machine.allocatable, idle.allocatable);
+            let physical = without_tasks(machine.physical, idle.physical);
+            match reach {
+                MemoryReach::Allocatable => allocatable,
+                MemoryReach::Unused => {
+                    allocatable.min(physical.saturating_sub(self.owner_reserve_bytes(machine)))
+                }
+            }
+        });
+        let total = [of_machine, limits.address_space, self.bound_bytes()].into_iter().flatten().min();
+        without_headroom(total.unwrap_or(u64::MAX), threads)
+    }
+
+    /// Returns the size of the largest task that fits alone.
+    fn largest_task(&self, threads: NonZeroUsize, limits: MemoryLimits) -> u64 {
+        self.available(self.reach_of_tasks(), threads, limits, self.on_cards)
+    }
+
+    /// Returns the bytes that can be reserved now. Nothing tells how much of their memory the cards have touched, so they
+    /// count as still to take all of it.
+    fn unreserved(&self, reach: MemoryReach, threads: NonZeroUsize, limits: MemoryLimits) -> u64 {
+        self.available(reach, threads, limits, 0).saturating_sub(self.reserved)
+    }
+
+    /// Returns whether a task can begin now, or an error if it would not fit even alone.
+    fn admits(
         &self,
         needed_bytes: u64,
         threads: NonZeroUsize,
         limits: MemoryLimits,
-    ) -> Result<Option<Reservation>, TooLarge> {
-        let mut state = self.lock();
-        if state.reserved == 0 {
-            state.idle = limits.memory.map_or(0, |memory| memory.own);
+    ) -> Result<bool, TooLarge> {
+        let capacity = self.loan.and_then(|_| self.capacity(threads, limits));
+        for available_bytes in capacity.into_iter().chain([self.largest_task(threads, limits)]) {
+            if needed_bytes > available_bytes {
+                return Err(TooLarge { needed_bytes, available_bytes });
+            }
         }
-        let available_bytes = state.available(threads, limits);
-        let reserved = state.reserved;
-        if needed_bytes > available_bytes {
-            return Err(TooLarge { needed_bytes, available_bytes });
-        }
-        if needed_bytes > available_bytes.saturating_sub(reserved) {
-            return Ok(None);
-        }
-        state.reserved += needed_bytes;
-        Ok(Some(Reservation(needed_bytes)))
+        Ok(needed_bytes <= self.unreserved(self.reach_of_tasks(), threads, limits))
     }
 
-    fn reserve_spare(&self, bytes_max: u64, threads: NonZeroUsize, limits: MemoryLimits) -> Reservation {
-        let state = self.lock();
-        let spare_bytes = state.available(threads, limits).saturating_sub(state.reserved) / SPARE_SHARE;
-        drop(state);
-        self.try_reserve(spare_bytes.min(bytes_max), threads, limits).ok().flatten().unwrap_or(Reservation(0))
+    /// Returns whether only the memory that other programs hold keeps a task from a borrowing worker.
+    fn is_held(&self, needed_bytes: u64, limits: MemoryLimits) -> bool {
+        self.loan
+            .and_then(|loan| self.capacity(loan.threads, limits))
+            .is_some_and(|bytes| needed_bytes <= bytes)
     }
-}
 
-impl ReservedMemory {
-    /// Returns the bytes that would be available for tasks if none were running.
-    fn available(&self, threads: NonZeroUsize, limits: MemoryLimits) -> u64 {
-        let total = |MemoryBound { free, own }: MemoryBound| {
-            free.saturating_add(own.saturating_sub(self.idle).min(self.reserved))
-        };
-        let total =
-            limits.memory.map(total).into_iter().chain(limits.address_space).min().unwrap_or(u64::MAX);
-        // Expressions reserve nothing, so leave space for one on each thread, up to half of the total.
-        let headroom = EXPRESSION_BYTES.saturating_mul(threads.get() as u64).min(total / 2);
-        total - headroom
+    /// Returns whether half of the owner's reserve is used up. The other half keeps small changes from ending tasks.
+    fn is_owner_short(&self, limits: MemoryLimits) -> bool {
+        let is_short = |machine: MachineMemory| machine.physical.free < self.owner_reserve_bytes(machine) / 2;
+        self.loan.is_some() && limits.machine.is_some_and(is_short)
+    }
+
+    fn spare_for_cache(&self, threads: NonZeroUsize, limits: MemoryLimits) -> u64 {
+        self.unreserved(MemoryReach::Unused, threads, limits) / SPARE_SHARE
+    }
+
+    fn threads(&self) -> NonZeroUsize {
+        let all = || std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
+        self.loan.map_or_else(all, |loan| loan.threads)
+    }
+
+    fn take(&mut self, bytes: u64, holder: MemoryHolder) -> Reservation {
+        self.reserved += bytes;
+        match holder {
+            MemoryHolder::Replica(replica) => self.replicas.push((replica, bytes)),
+            MemoryHolder::Card => self.on_cards += bytes,
+            MemoryHolder::Other => {}
+        }
+        Reservation { bytes, holder }
+    }
+
+    fn release(&mut self, bytes: u64, holder: MemoryHolder) {
+        self.reserved -= bytes;
+        match holder {
+            MemoryHolder::Replica(replica) => {
+                if let Some(position) = self.replicas.iter().position(|held| *held == (replica, bytes)) {
+                    self.replicas.remove(position);
+                }
+            }
+            MemoryHolder::Card => self.on_cards -= bytes,
+            MemoryHolder::Other => {}
+        }
     }
 }
 
 impl Reservation {
-    pub(crate) fn bytes(&self) -> u64 {
-        self.0
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Releases all but `bytes`.
+    pub fn shrink_to(&mut self, bytes: u64) {
+        let mut budget = budget();
+        let kept = budget.take(bytes.min(self.bytes), self.holder);
+        drop(budget);
+        *self = kept;
     }
 }
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        MEMORY.lock().reserved -= self.0;
+        budget().release(self.bytes, self.holder);
     }
 }
 
-/// Returns the message of `error`, with advice if the address space is scarcer than the memory.
+/// Makes all workers of this process yield to the owner's programs. Call it before the first task.
+pub fn borrow(loan: MemoryLoan) {
+    budget().loan = Some(loan);
+}
+
+/// Returns the message of `error`, with its cause if the user can remove that.
 #[must_use]
 pub fn explain(error: &TooLarge) -> String {
-    let MemoryLimits { memory, address_space } = MemoryLimits::now();
-    if address_space.is_some_and(|free| memory.is_none_or(|memory| free < memory.free)) {
+    let limits = MemoryLimits::now();
+    let budget = budget();
+    if budget.is_held(error.needed_bytes, limits) {
+        return format!("{error} while other programs use the rest; it takes the task when they free enough");
+    }
+    let free = limits.machine.map(|machine| machine.allocatable.free);
+    let is_tightest = |bytes: &u64| {
+        [free, limits.address_space, budget.bound_bytes()].into_iter().flatten().all(|other| *bytes <= other)
+    };
+    if let Some(bound_bytes) = budget.bound_bytes().filter(is_tightest) {
+        return format!("{error}, because its --memory is {}", ByteSize(bound_bytes));
+    }
+    if limits.address_space.as_ref().is_some_and(is_tightest) {
         return format!("{error}, because its address space is limited; raise `ulimit -v` or `ulimit -d`");
     }
     error.to_string()
+}
+
+/// Returns whether a task that was refused would fit, were it not for other programs.
+pub(crate) fn is_held_by_others(error: &TooLarge) -> bool {
+    budget().is_held(error.needed_bytes, MemoryLimits::now())
+}
+
+/// Returns `Ok(None)` if the task must wait for other tasks, and an error if it would not fit even alone.
+fn try_reserve(
+    bytes: u64,
+    holder: MemoryHolder,
+    threads: NonZeroUsize,
+) -> Result<Option<Reservation>, TooLarge> {
+    let mut budget = budget();
+    let limits = budget.measure();
+    Ok(budget.admits(bytes, threads, limits)?.then(|| budget.take(bytes, holder)))
 }
 
 /// Reserves memory without waiting, for a task that runs alone.
@@ -160,37 +309,78 @@ pub(crate) fn reserve_now(bytes: u64, threads: NonZeroUsize) -> Result<Option<Re
     if bytes == 0 {
         return Ok(None);
     }
-    MEMORY.try_reserve(bytes, threads, MemoryLimits::now())
+    try_reserve(bytes, MemoryHolder::Other, threads)
 }
 
 /// Reserves up to `bytes_max` for a cache, without waiting. It gets nothing while a task waits for memory.
 pub(crate) fn reserve_spare(bytes_max: u64, threads: NonZeroUsize) -> Reservation {
-    MEMORY.reserve_spare(if is_awaited() { 0 } else { bytes_max }, threads, MemoryLimits::now())
+    let bytes_max = if is_awaited() { 0 } else { bytes_max };
+    let mut budget = budget();
+    let limits = budget.measure();
+    let bytes = budget.spare_for_cache(threads, limits).min(bytes_max);
+    budget.take(bytes, MemoryHolder::Other)
+}
+
+/// Reserves up to `bytes_max` for a card that shares the machine's memory, without waiting.
+pub fn reserve_for_card(bytes_max: u64) -> Reservation {
+    let mut budget = budget();
+    let limits = budget.measure();
+    let bytes = budget.unreserved(MemoryReach::Unused, budget.threads(), limits).min(bytes_max);
+    budget.take(bytes, MemoryHolder::Card)
+}
+
+/// Returns whether the worker only borrows the memory.
+pub(crate) fn is_borrowed() -> bool {
+    budget().loan.is_some()
+}
+
+/// Returns how much a cache of the sandboxes may keep beside the running program. Its own limit is `bytes_max`.
+pub(crate) fn sandbox_cache_bytes(bytes_max: u64) -> u64 {
+    budget().bound_bytes().map_or(bytes_max, |bound_bytes| bytes_max.min(bound_bytes / SANDBOX_CACHE_SHARE))
 }
 
 /// Returns whether a task of this process waits for memory.
-pub(crate) fn is_awaited() -> bool {
+fn is_awaited() -> bool {
     AWAITED_AT
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
         .is_some_and(|at| at.elapsed() < 5 * RETRY_INTERVAL)
 }
 
-/// Returns the bytes available for tasks when none is running, or `None` if the system does not report it.
-pub(crate) fn available_bytes(threads: NonZeroUsize) -> Option<u64> {
-    let available = MEMORY.lock().available(threads, MemoryLimits::now());
-    (available < u64::MAX).then_some(available)
+/// Returns whether a task or the owner needs the memory of the caches.
+pub(crate) fn is_wanted() -> bool {
+    is_awaited() || budget().is_owner_short(MemoryLimits::now())
 }
 
-/// Returns whether a task that was too large would fit now. Requires a margin of one eighth, because other
-/// processes' usage fluctuates.
-pub(crate) fn fits_again(bytes: u64, threads: NonZeroUsize) -> bool {
-    let limits = MemoryLimits::now();
-    MEMORY.lock().available(threads, limits) > bytes.saturating_add(bytes / 8)
+/// Returns the replica with the largest reservation if the owner is short of memory, and the reason to give it up.
+pub(crate) fn replica_to_give_up() -> Option<(ReplicaId, TooLarge)> {
+    let mut budget = budget();
+    let loan = budget.loan?;
+    // Among equals, the youngest has the least work to lose.
+    let (replica, needed_bytes) = *budget.replicas.iter().max_by_key(|(_, bytes)| *bytes)?;
+    let limits = budget.measure();
+    let for_others = budget.reserved - needed_bytes;
+    let available_bytes =
+        budget.available(MemoryReach::Unused, loan.threads, limits, 0).saturating_sub(for_others);
+    budget.is_owner_short(limits).then_some((replica, TooLarge { needed_bytes, available_bytes }))
+}
+
+/// Returns the bytes available for tasks when none is running, or `None` if the system does not report it.
+pub(crate) fn available_bytes(threads: NonZeroUsize) -> Option<u64> {
+    let mut budget = budget();
+    let limits = budget.measure();
+    budget.capacity(threads, limits).map(|_| budget.largest_task(threads, limits))
+}
+
+/// Returns the memory that the worker tells the coordinator. Clients refuse a job that is too large for every worker, so a
+/// borrowing worker includes what other programs hold at the moment.
+pub(crate) fn offered_bytes(threads: NonZeroUsize) -> Option<u64> {
+    if is_borrowed() { budget().capacity(threads, MemoryLimits::now()) } else { available_bytes(threads) }
 }
 
 /// Waits until other tasks have released enough memory, and reserves it. Smaller tasks may overtake this one.
 pub(crate) async fn reserve(
+    replica: ReplicaId,
     bytes: u64,
     threads: NonZeroUsize,
     control: &Control,
@@ -198,232 +388,112 @@ pub(crate) async fn reserve(
     if bytes == 0 {
         return Ok(None);
     }
-    let mut retries = 0;
+    let mut retries = None;
     loop {
         control.check().map_err(|_| NoMemory::Cancelled)?;
-        match reserve_now(bytes, threads) {
+        match try_reserve(bytes, MemoryHolder::Replica(replica), threads) {
             Ok(Some(reserved)) => return Ok(Some(reserved)),
-            Ok(None) => retries = RETRIES_AFTER_WAITING,
-            Err(error) if retries == 0 => return Err(NoMemory::TooLarge(error)),
-            Err(_) => retries -= 1,
+            Ok(None) => retries = Some(RETRIES_AFTER_WAITING),
+            Err(error) => {
+                let left =
+                    retries.unwrap_or_else(|| if is_held_by_others(&error) { RETRIES_WHILE_HELD } else { 0 });
+                retries = Some(left.checked_sub(1).ok_or(NoMemory::TooLarge(error))?);
+            }
         }
         *AWAITED_AT.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
-/// The address space is too small to start a worker.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "the address space of this process has {} MB left (`ulimit -v`, `ulimit -d`), and a worker with {threads} threads takes {} MB before \
-     its first task; raise the limit, or give fewer --threads",
-    .free_bytes / 1_000_000,
-    .needed_bytes.div_ceil(1_000_000)
-)]
-pub struct AddressSpaceTooSmall {
-    free_bytes: u64,
-    needed_bytes: u64,
-    threads: usize,
-}
-
-/// Checks that the worker's threads fit in the address space, because a failed thread spawn ends the process.
-///
-/// # Errors
-/// Returns [`AddressSpaceTooSmall`] if the address space limit is too low.
-pub fn check_address_space(threads: NonZeroUsize, cores: NonZeroUsize) -> Result<(), AddressSpaceTooSmall> {
-    // There are three compute pools. The remaining threads do network and file I/O.
-    let thread_count = 3 * threads.get() as u64 + cores.get() as u64 + 8;
-    let needed_bytes = START_BYTES + thread_count * THREAD_BYTES;
-    match *ADDRESS_SPACE {
-        Some(free_bytes) if free_bytes < needed_bytes => {
-            Err(AddressSpaceTooSmall { free_bytes, needed_bytes, threads: threads.get() })
-        }
-        _ => Ok(()),
-    }
-}
-
-/// Re-executes the process with allocator settings for a limited address space. By default, both allocators
-/// reserve far more address space than they use, which leaves none for tasks. They read their settings from
-/// the environment before `main`.
-pub fn reexec_if_memory_limited() {
-    #[cfg(target_os = "linux")]
-    {
-        /// The size of mimalloc's arena reservations in KiB, and the maximum number of glibc's 64 MB arenas.
-        const ALLOCATOR_SETTINGS: [(&str, &str); 2] =
-            [("MIMALLOC_ARENA_RESERVE", "32768"), ("MALLOC_ARENA_MAX", "1")];
-        let is_limited = address_space().is_some() || is_commit_limited();
-        if !is_limited || ALLOCATOR_SETTINGS.iter().all(|(name, _)| std::env::var_os(name).is_some()) {
-            return;
-        }
-        reexec(ALLOCATOR_SETTINGS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
-    }
-}
-
-/// Re-executes this process with additional environment variables. Returns only on failure.
-#[cfg(target_os = "linux")]
-fn reexec<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
-    use std::os::unix::process::CommandExt;
-
-    let Ok(executable) = std::env::current_exe() else { return };
-    let mut arguments = std::env::args_os();
-    let _ = std::process::Command::new(executable)
-        .arg0(arguments.next().unwrap_or_default())
-        .args(arguments)
-        .envs(variables)
-        .exec();
-}
-
-/// Parses the KiB value on the line `name` of a `/proc` file, and returns it in bytes.
-fn kib(text: &str, name: &str) -> Option<u64> {
-    let line = text.lines().find_map(|line| line.strip_prefix(name))?;
-    line.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1024)
-}
-
-/// Returns the tighter of the machine's and the cgroups' memory limits, or `None` if the system does not
-/// report them.
-fn memory() -> Option<MemoryBound> {
-    if cfg!(not(target_os = "linux")) {
-        return system::machine::memory();
-    }
-    let machine = fs::read_to_string("/proc/meminfo").ok()?;
-    let free = machine_free_bytes(&machine, is_commit_limited())?;
-    let own = kib(&fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")?;
-    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let free = cgroups_free_bytes(&groups, Path::new("/sys/fs/cgroup")).map_or(free, |left| left.min(free));
-    Some(MemoryBound { free, own })
-}
-
-/// Returns whether the kernel refuses mappings beyond its commit limit.
-fn is_commit_limited() -> bool {
-    fs::read_to_string("/proc/sys/vm/overcommit_memory").is_ok_and(|mode| mode.trim() == "2")
-}
-
-/// Returns the free bytes according to the contents of `/proc/meminfo`.
-fn machine_free_bytes(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
-    /// The defaults of `vm.user_reserve_kbytes` and `vm.admin_reserve_kbytes`, which the kernel subtracts
-    /// from the commit limit.
-    const RESERVES_BYTES: u64 = (128 + 8) * 1024 * 1024;
-    let free = kib(meminfo, "MemAvailable:")?.saturating_add(kib(meminfo, "SwapFree:").unwrap_or(0));
-    if !is_commit_limited {
-        return Some(free);
-    }
-    let uncommitted = kib(meminfo, "CommitLimit:")?.saturating_sub(kib(meminfo, "Committed_AS:")?);
-    Some(free.min(uncommitted.saturating_sub(RESERVES_BYTES)))
-}
-
-/// Returns the tighter of `RLIMIT_AS` and `RLIMIT_DATA`, or `None` if neither is set.
-fn address_space() -> Option<MemoryBound> {
-    let limits = ProcessLimits::read();
-    let bound = |(limit, used): (ProcessLimit, &str)| {
-        let (limit, _) = limits.get(&limit)?;
-        let own = kib(&fs::read_to_string("/proc/self/status").ok()?, used)?;
-        Some(MemoryBound { free: limit.saturating_sub(own), own })
-    };
-    [(process_limits::ADDRESS_SPACE, "VmSize:"), (process_limits::DATA_SIZE, "VmData:")]
-        .into_iter()
-        .filter_map(bound)
-        .min_by_key(|bound| bound.free)
-}
-
-/// Returns the minimum free memory of the process's cgroups and their ancestors. `groups` holds the contents
-/// of `/proc/self/cgroup`.
-fn cgroups_free_bytes(groups: &str, mount_point: &Path) -> Option<u64> {
-    cgroup_directories(groups, mount_point, "memory")
-        .iter()
-        .filter_map(|group| cgroup_free_bytes(group))
-        .min()
-}
-
-/// Returns a cgroup's limit minus its usage. Reclaimable page cache does not count as usage.
-fn cgroup_free_bytes(directory: &Path) -> Option<u64> {
-    let number = |name: &str| fs::read_to_string(directory.join(name)).ok()?.trim().parse::<u64>().ok();
-    // Above `memory.high` the kernel throttles a process almost to a halt.
-    let limit =
-        ["memory.max", "memory.high", "memory.limit_in_bytes"].into_iter().filter_map(number).min()?;
-    let used = ["memory.current", "memory.usage_in_bytes"].into_iter().find_map(number)?;
-    let stat = fs::read_to_string(directory.join("memory.stat")).unwrap_or_default();
-    let files: u64 = stat
-        .lines()
-        .filter_map(|line| line.split_once(' '))
-        .filter(|(name, _)| matches!(*name, "inactive_file" | "active_file"))
-        .filter_map(|(_, bytes)| bytes.trim().parse::<u64>().ok())
-        .sum();
-    Some(limit.saturating_sub(used.saturating_sub(files)))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_commit_limit_counts_only_where_the_kernel_enforces_it() {
-        let meminfo =
-            "MemAvailable: 8388608 kB\nSwapFree: 0 kB\nCommitLimit: 4194304 kB\nCommitted_AS: 3145728 kB\n";
-        assert_eq!(machine_free_bytes(meminfo, false), Some(8 << 30));
-        assert_eq!(machine_free_bytes(meminfo, true), Some((1024 - 136) << 20));
-    }
-
-    #[test]
-    fn memory_high_bounds_a_group_without_a_maximum() {
-        let group = tempfile::tempdir().expect("a temporary folder");
-        for (name, value) in
-            [("memory.max", "max\n"), ("memory.high", "5000\n"), ("memory.current", "1000\n")]
-        {
-            fs::write(group.path().join(name), value).expect("a file");
-        }
-        assert_eq!(cgroups_free_bytes("0::/\n", group.path()), Some(4000));
-    }
-
     const MEGABYTE: u64 = 1_000_000;
+    const THREADS: NonZeroUsize = NonZeroUsize::MIN;
 
-    #[test]
-    fn the_tightest_limit_of_a_cgroup_and_its_ancestors_applies() {
-        let directory = tempfile::tempdir().expect("a temporary folder");
-        let write = |name: &str, text: &str| {
-            let path = directory.path().join(name);
-            fs::create_dir_all(path.parent().expect("it has a folder")).expect("the folder is writable");
-            fs::write(path, text).expect("the folder is writable");
-        };
-        write("jobs/memory.max", "900\n");
-        write("jobs/memory.current", "500\n");
-        write("jobs/memory.stat", "anon 300\ninactive_file 150\nactive_file 50\n");
-        write("jobs/one/memory.max", "max\n");
-        write("jobs/one/memory.current", "100\n");
-        write("memory/old/memory.limit_in_bytes", "700");
-        write("memory/old/memory.usage_in_bytes", "300");
-        let left = |groups: &str| cgroups_free_bytes(groups, directory.path());
-        assert_eq!(left("0::/jobs/one\n"), Some(600));
-        assert_eq!(left("0::/\n"), None);
-        assert_eq!(left("5:cpu,memory:/old\n4:pids:/old\n0::/jobs\n"), Some(400));
+    /// A machine of 10 GB with 4 GB of free swap. The arguments are in MB.
+    fn machine(free: u64, own: u64) -> MemoryLimits {
+        let physical = MemoryBound { free: free * MEGABYTE, own: own * MEGABYTE };
+        let allocatable = MemoryBound { free: (free + 4000) * MEGABYTE, ..physical };
+        let machine = MachineMemory { installed_bytes: 10_000 * MEGABYTE, physical, allocatable };
+        MemoryLimits { machine: Some(machine), ..MemoryLimits::default() }
+    }
+
+    fn own_budget() -> MemoryBudget {
+        MemoryBudget { idle: machine(0, 20).machine, ..MemoryBudget::EMPTY }
+    }
+
+    fn borrowed(bound_megabytes: Option<u64>) -> MemoryBudget {
+        let bound_bytes = bound_megabytes.map(|megabytes| megabytes * MEGABYTE);
+        MemoryBudget { loan: Some(MemoryLoan { bound_bytes, threads: THREADS }), ..own_budget() }
+    }
+
+    fn hold(budget: &mut MemoryBudget, megabytes: u64, holder: MemoryHolder) {
+        // Dropping the reservation would release it from the global `MEMORY` instead of this instance.
+        std::mem::forget(budget.take(megabytes * MEGABYTE, holder));
+    }
+
+    fn admits(budget: &MemoryBudget, megabytes: u64, limits: MemoryLimits) -> Result<bool, u64> {
+        let admitted = budget.admits(megabytes * MEGABYTE, THREADS, limits);
+        admitted.map_err(|error| (error.available_bytes + EXPRESSION_BYTES) / MEGABYTE)
     }
 
     #[test]
     fn a_cache_reserves_only_a_share_of_the_spare_memory() {
-        let memory = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
-        let limits = MemoryLimits { memory: None, address_space: Some(900 * MEGABYTE + EXPRESSION_BYTES) };
-        let spare =
-            || std::mem::ManuallyDrop::new(memory.reserve_spare(270 * MEGABYTE, NonZeroUsize::MIN, limits));
-        assert_eq!(spare().bytes(), 270 * MEGABYTE);
-        assert_eq!(spare().bytes(), 210 * MEGABYTE);
-        assert_eq!(memory.lock().reserved, 480 * MEGABYTE);
+        let mut budget = own_budget();
+        let limits = MemoryLimits {
+            address_space: Some(900 * MEGABYTE + EXPRESSION_BYTES),
+            ..MemoryLimits::default()
+        };
+        assert_eq!(budget.spare_for_cache(THREADS, limits), 300 * MEGABYTE);
+        hold(&mut budget, 270, MemoryHolder::Other);
+        assert_eq!(budget.spare_for_cache(THREADS, limits), 210 * MEGABYTE);
+        assert_eq!(budget.spare_for_cache(THREADS, machine(1000, 20)), 0);
     }
 
     #[test]
     fn a_task_waits_for_reserved_memory_and_is_refused_if_it_can_never_fit() {
-        let memory = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
-        let request = |megabytes: u64, free: u64, own: u64| {
-            let bound = MemoryBound { free: free * MEGABYTE, own: own * MEGABYTE };
-            let limits = MemoryLimits { memory: Some(bound), address_space: None };
-            let reserved = memory.try_reserve(megabytes * MEGABYTE, NonZeroUsize::MIN, limits);
-            // Dropping the reservation would release it from the global `MEMORY` instead of this instance.
-            reserved.map(|reserved| reserved.map(std::mem::forget).is_some())
-        };
-        assert_eq!(request(600, 1_000, 20), Ok(true));
-        // The first task has allocated 500 of its 600 MB, so 100 MB of the available memory are still
-        // reserved for it.
-        assert_eq!(request(400, 500, 520), Ok(false));
-        assert_eq!(request(300, 500, 520), Ok(true));
-        let refused = request(1_000, 500, 520).expect_err("the request exceeds the total");
-        assert_eq!((refused.needed_bytes, refused.available_bytes), (1_000 * MEGABYTE, 949_668_352));
+        let mut budget = own_budget();
+        assert_eq!(admits(&budget, 4600, machine(1000, 20)), Ok(true));
+        hold(&mut budget, 600, MemoryHolder::Other);
+        // The first task has allocated 500 of its 600 MB, so 100 MB of the available memory are still reserved for it.
+        assert_eq!(admits(&budget, 4400, machine(500, 520)), Ok(false));
+        assert_eq!(admits(&budget, 4300, machine(500, 520)), Ok(true));
+        assert_eq!(admits(&budget, 5000, machine(500, 520)), Err(5000));
+    }
+
+    #[test]
+    fn a_borrower_takes_neither_swap_nor_the_reserve_unless_its_bound_is_the_whole_machine() {
+        for (bound, expected) in [(None, 2000), (Some(8000), 2000), (Some(9500), 2500), (Some(50_000), 3000)]
+        {
+            let budget = borrowed(bound);
+            assert_eq!(admits(&budget, 3500, machine(3000, 20)), Err(expected));
+            assert!(budget.is_held(3500 * MEGABYTE, machine(3000, 20)));
+            assert!(!budget.is_held(10_000 * MEGABYTE, machine(3000, 20)));
+            assert_eq!(budget.is_owner_short(machine(100, 20)), expected < 3000);
+        }
+        assert!(!own_budget().is_owner_short(machine(100, 20)));
+    }
+
+    #[test]
+    fn the_bound_holds_for_tasks_and_cards_together() {
+        let mut budget = borrowed(Some(2000));
+        let limits = machine(9000, 20);
+        assert_eq!(admits(&budget, 2000, limits), Err(2000));
+        hold(&mut budget, 1000, MemoryHolder::Other);
+        hold(&mut budget, 600, MemoryHolder::Card);
+        assert_eq!(
+            budget.unreserved(MemoryReach::Unused, THREADS, limits),
+            400 * MEGABYTE - EXPRESSION_BYTES
+        );
+        assert_eq!(admits(&budget, 400, limits), Ok(false));
+    }
+
+    #[test]
+    fn a_task_waits_for_the_memory_that_a_card_has_allocated() {
+        let mut budget = borrowed(None);
+        hold(&mut budget, 4000, MemoryHolder::Card);
+        assert_eq!(admits(&budget, 6000, machine(5000, 20)), Ok(false));
     }
 }

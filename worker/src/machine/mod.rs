@@ -8,5 +8,6 @@ pub(crate) mod core_stay;
 pub mod gpus;
 pub mod identity;
 pub mod memory;
+mod memory_limits;
 pub(crate) mod process_limits;
 pub mod scan_memory;

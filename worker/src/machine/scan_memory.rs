@@ -76,7 +76,7 @@ impl ScanMemory {
         *self.lock() = None;
     }
 
-    /// Drops the cache if it is idle, if a task waits for its memory, or if a far larger one would fit now.
+    /// Drops the cache if it is idle, if a task or the owner needs its memory, or if a far larger one would fit now.
     pub(crate) fn review(&self, now: Instant) {
         self.lock().take_if(|kept| {
             if Arc::strong_count(&kept.reservation) > 1 {
@@ -84,7 +84,7 @@ impl ScanMemory {
             }
             let bytes = kept.reservation.bytes();
             now.saturating_duration_since(kept.used_at) > IDLE_TIME_MAX
-                || (bytes > 0 && memory::is_awaited())
+                || (bytes > 0 && memory::is_wanted())
                 || (2 * bytes < ScanCache::bytes_max(self.threads) && 2 * bytes < self.reserve().bytes())
         });
     }

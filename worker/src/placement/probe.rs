@@ -7,12 +7,15 @@ use std::{
 };
 
 use arithmetic::control::Control;
-use compute::engine::run_on_cpu;
+use compute::engine::{memory_bytes, run_on_cpu};
 use job::task::{Task, TaskSample};
 use transport::task;
 use wire::{formula::Formula, unit::Unit};
 
-use crate::machine::gpus::{Gpus, attach_card};
+use crate::machine::{
+    gpus::{Gpus, attach_card},
+    memory,
+};
 
 /// A sample must keep the card busy this long, or the delay of its dispatches would hide its rate.
 const CARD_SAMPLE_S_MIN: f64 = 0.1;
@@ -72,7 +75,10 @@ impl Probe {
             let gpus = Arc::clone(&self.gpus);
             let host = Arc::clone(&host);
             let card = self.card;
+            let bytes = memory_bytes(&sample.task, sample.formula, false, self.threads);
+            let Ok(Some(reserved)) = memory::reserve_now(bytes, self.threads) else { break };
             let run = move |control: &Control| {
+                let _reserved = reserved;
                 attach_card(control, gpus.long_card(card)?);
                 let start = Instant::now();
                 host.install(|| run_on_cpu(&sample.task, sample.formula, control)).ok()?;

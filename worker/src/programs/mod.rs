@@ -10,6 +10,7 @@ mod sandboxes;
 use std::{
     collections::VecDeque,
     io,
+    num::NonZeroUsize,
     sync::{Arc, Mutex, PoisonError},
 };
 
@@ -61,6 +62,10 @@ impl ProgramCache {
     pub(crate) fn drop_caches(&self) -> io::Result<()> {
         *self.files.lock().unwrap_or_else(PoisonError::into_inner) = Arc::default();
         self.sandboxes.drop_caches()
+    }
+
+    pub(crate) fn review_memory(&self, threads: NonZeroUsize) {
+        self.sandboxes.review_memory(threads);
     }
 
     fn fetch(&self, name: BlobName, bytes_max: u64) -> Result<bytes::Bytes, NotRun> {

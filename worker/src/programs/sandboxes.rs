@@ -9,6 +9,7 @@ mod states;
 
 use std::{
     fs, io,
+    num::NonZeroUsize,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
 };
@@ -23,7 +24,12 @@ use self::{
     process::{NAME, SandboxExecutable},
     states::PreparedStates,
 };
-use crate::machine::{confinement::Confinement, identity::MachineIdentity, process_limits::ProcessLimits};
+use crate::machine::{
+    confinement::Confinement,
+    identity::MachineIdentity,
+    memory::{self, Reservation},
+    process_limits::ProcessLimits,
+};
 
 /// The sandbox binary is missing.
 #[derive(Debug, thiserror::Error)]
@@ -53,6 +59,18 @@ pub struct Sandboxes {
 struct SandboxGeneration {
     pool: Arc<SandboxPool>,
     states: PreparedStates,
+    memory: Mutex<KeptMemory>,
+}
+
+/// Says what accounts for the machine code and the prepared states.
+#[derive(Debug)]
+enum KeptMemory {
+    /// A program was launched since the last review, and its task has reserved memory.
+    InUse,
+    Unreserved,
+    Reserved {
+        _reservation: Reservation,
+    },
 }
 
 impl Sandboxes {
@@ -124,6 +142,18 @@ impl Sandboxes {
         *self.current.lock().unwrap_or_else(PoisonError::into_inner) =
             SandboxGeneration::new(self.executable.clone(), code_cache);
         deleted
+    }
+
+    /// Between jobs, a worker that borrows its memory keeps processes, machine code and states only in spare memory.
+    pub(crate) fn review_memory(&self, threads: NonZeroUsize) {
+        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_idle = Arc::strong_count(&current) == 1;
+        if is_idle && memory::is_borrowed() && !current.keeps_its_memory(threads) {
+            let empty = current.emptied();
+            let dropped = std::mem::replace(&mut *current, empty);
+            // Ending the processes takes time.
+            drop(transport::task::spawn_blocking(move || drop(dropped)));
+        }
     }
 
     /// The sandbox binary.
@@ -198,7 +228,32 @@ impl SandboxGeneration {
         Arc::new(Self {
             pool: Arc::new(SandboxPool::new(executable, code_cache)),
             states: PreparedStates::default(),
+            memory: Mutex::new(KeptMemory::Unreserved),
         })
+    }
+
+    fn emptied(&self) -> Arc<Self> {
+        let (executable, code_cache) = self.pool.settings();
+        Self::new(executable, code_cache)
+    }
+
+    /// Returns whether the machine code and the states may stay, while no program runs.
+    fn keeps_its_memory(&self, threads: NonZeroUsize) -> bool {
+        let bytes = self.pool.code_bytes() + self.states.bytes();
+        let mut kept = self.memory.lock().unwrap_or_else(PoisonError::into_inner);
+        match *kept {
+            KeptMemory::Unreserved if bytes > 0 => {
+                let reservation = memory::reserve_spare(bytes, threads);
+                let is_whole = reservation.bytes() == bytes;
+                *kept = KeptMemory::Reserved { _reservation: reservation };
+                is_whole
+            }
+            KeptMemory::InUse | KeptMemory::Unreserved => {
+                *kept = KeptMemory::Unreserved;
+                true
+            }
+            KeptMemory::Reserved { .. } => !memory::is_wanted(),
+        }
     }
 
     fn launch(
@@ -210,6 +265,7 @@ impl SandboxGeneration {
         if runs.is_empty() {
             return Ok(Vec::new());
         }
+        *self.memory.lock().unwrap_or_else(PoisonError::into_inner) = KeptMemory::InUse;
         let program = PooledProgram::of(launch);
         let steps = if program.is_snapshot { &[] } else { launch.preparations };
         let mut states = Vec::new();

@@ -8,6 +8,7 @@ mod ballot_batcher;
 mod ballot_cache;
 mod continuity;
 pub mod correction;
+mod memory_shortage;
 mod quorums;
 mod tickets;
 mod timers;
@@ -47,6 +48,7 @@ use wire::{
 use self::{
     ballot_batcher::BallotBatcher,
     ballot_cache::{BallotCache, ComputationKey},
+    memory_shortage::MemoryShortage,
     quorums::Quorums,
     tickets::Tickets,
     timers::{Timer, Timers},
@@ -56,7 +58,7 @@ use crate::{
     executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed, control_of},
     link::{self, LinkEvent},
     load::process::ProcessShare,
-    machine::{at_work::AtWork, gpus::Gpus, identity::MachineIdentity, memory},
+    machine::{at_work::AtWork, gpus::Gpus, identity::MachineIdentity},
     room::{DiskRoom, RoomHold},
     state::{
         checkpoints::CheckpointAuthor,
@@ -165,7 +167,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         reassigned: BTreeMap::new(),
         quorums: Quorums::default(),
         corrected,
-        too_large: None,
+        memory_shortage: MemoryShortage::default(),
         hardware_fault: None,
         at_work: AtWork::default(),
         drain: Drain::No,
@@ -251,8 +253,7 @@ struct Service {
     reassigned: BTreeMap<ReplicaId, ReplicaId>,
     quorums: Quorums,
     corrected: mpsc::Sender<(ReplicaId, Digest)>,
-    /// The smallest memory requirement, in bytes, of any task refused since the worker joined.
-    too_large: Option<u64>,
+    memory_shortage: MemoryShortage,
     /// Once a hardware fault is set, the worker computes nothing more.
     hardware_fault: Option<HardwareFault>,
     at_work: AtWork,
@@ -336,7 +337,10 @@ impl Service {
                 timer = self.timers.next() => match timer {
                     Timer::Heartbeat => self.send_heartbeat(Vec::new()).await,
                     Timer::Chores if self.is_drained() => stop.cancel(),
-                    Timer::Chores => self.do_chores(),
+                    Timer::Chores => {
+                        self.do_chores();
+                        self.review_memory().await;
+                    }
                 },
             }
             self.executor.screenings.set_leases_in_progress(self.running.len());
@@ -349,14 +353,9 @@ impl Service {
     fn do_chores(&mut self) {
         self.at_work.review(!self.running.is_empty());
         self.executor.units.enforce();
-        self.executor.scans.review(Instant::now());
+        self.executor.review_caches();
         self.review_tickets();
         self.store_lasting_tickets();
-        if self.session.is_some() && self.too_large.is_some_and(|bytes| self.executor.fits_again(bytes)) {
-            info!("joining again: there is memory now for a task that was too large");
-            self.session = None;
-            self.too_large = None;
-        }
     }
 
     /// Returns whether the coordinator awaits a ballot from this worker or may still fetch a long outcome
@@ -680,10 +679,7 @@ impl Service {
                     )
                     .await;
                 }
-                (Err(NotComputed::TooLarge(error)), _) => {
-                    self.too_large = self.too_large.into_iter().chain([error.needed_bytes]).min();
-                    self.fail(replica, RefusalCode::InsufficientMemory, memory::explain(&error)).await;
-                }
+                (Err(NotComputed::TooLarge(error)), _) => self.refuse_for_memory(replica, error).await,
                 (Err(NotComputed::NumberTooLong(error)), _) => {
                     self.fail(replica, RefusalCode::InsufficientMemory, error.to_string()).await;
                 }

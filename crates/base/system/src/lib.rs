@@ -6,6 +6,7 @@
 pub mod child;
 pub mod files;
 pub mod machine;
+mod memory_figures;
 pub mod pages;
 pub mod priority;
 pub mod process;

@@ -1,5 +1,6 @@
 //! Asks the system about this machine.
 
+pub use crate::memory_figures::{MachineMemory, MemoryBound};
 use crate::native;
 
 pub fn host_name() -> Option<String> {
@@ -21,19 +22,7 @@ pub fn mac_boot_id() -> Option<String> {
     native::machine::boot_id()
 }
 
-/// The usage of a limited kind of memory.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MemoryBound {
-    /// The bytes still available.
-    pub free: u64,
-    /// The bytes that this process uses.
-    pub own: u64,
-}
-
-/// Returns the one limit on memory that macOS and Windows have. Linux has several, which the worker reads itself.
-///
-/// macOS offers all installed memory, because it compresses and swaps out what others use. Windows offers what it can
-/// still commit, and fails an allocation beyond that.
-pub fn memory() -> Option<MemoryBound> {
-    native::process::free_and_own_bytes().map(|(free, own)| MemoryBound { free, own })
+/// Measures the memory of a Mac or a Windows PC. Linux has further limits, which the worker reads itself.
+pub fn memory() -> Option<MachineMemory> {
+    native::process::memory()
 }

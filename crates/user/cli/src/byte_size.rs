@@ -1,4 +1,4 @@
-//! Parses and prints amounts of disk space, such as `100GB`.
+//! Parses and prints amounts of disk space or memory, such as `100GB`.
 
 use std::{fmt, str::FromStr};
 

@@ -59,6 +59,11 @@ pub struct WorkerArgs {
     /// leave
     #[arg(long, env = "QUORATE_WORKER_NORMAL_PRIORITY")]
     pub normal_priority: bool,
+    /// How much memory all tasks together may take, including a GPU that shares the machine's memory. The
+    /// worker takes only memory that is free, and leaves a tenth of the machine's, at most 2GB, to other programs.
+    /// On a dedicated server, give the machine's size or more to use that reserve too [default: all but the reserve]
+    #[arg(long, env = "QUORATE_WORKER_MEMORY", value_name = "SIZE")]
+    pub memory: Option<ByteSize>,
     /// How often a long computation saves its progress. A crash loses at most this much work. With 0s, it
     /// saves at every opportunity
     #[arg(long, env = "QUORATE_CHECKPOINT_EVERY", default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]

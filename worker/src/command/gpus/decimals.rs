@@ -10,6 +10,7 @@ use std::{
 use arithmetic::card::{CardError, CardOperation, CardProgress, CardRoom, LongCard};
 use gpu::{GpuCard, KernelFamily, Variant};
 use tracing::warn;
+use worker::machine::memory::{self, Reservation};
 
 use super::{
     failure::{CardFailure, CardWork},
@@ -19,6 +20,8 @@ use super::{
 };
 
 pub(super) const DECIMALS: CardWork = CardWork::Tasks(KernelFamily::LongIntegers);
+/// The numbers on their way to and from a card take up to one part in this many of the size of its buffers.
+const TRANSIT_SHARE: u64 = 4;
 
 #[derive(Debug)]
 pub(super) struct RemoteLongCard {
@@ -30,11 +33,21 @@ pub(super) struct RemoteLongCard {
     /// After a cancellation or a failure, replies no longer match their requests.
     has_stopped: bool,
     transit_time: Duration,
+    /// The machine's memory that the card holds, if it has none of its own.
+    shared_memory: Option<Reservation>,
 }
 
 impl RemoteLongCard {
     pub(super) fn new(slot: Arc<GpuSlot>, channel: CardChannel, variant: Variant) -> Self {
-        Self { slot, channel, variant, has_begun: false, has_stopped: false, transit_time: Duration::ZERO }
+        Self {
+            slot,
+            channel,
+            variant,
+            has_begun: false,
+            has_stopped: false,
+            transit_time: Duration::ZERO,
+            shared_memory: None,
+        }
     }
 
     fn send(&self, operations: &[CardOperation], reads: &[Range<u32>]) {
@@ -69,8 +82,29 @@ impl RemoteLongCard {
         !std::mem::take(&mut self.has_begun) || self.receive(&[], progress).is_some()
     }
 
-    fn reservation(&self, product_words: u64) -> CardRequest {
-        CardRequest::Reserve { variant: self.variant, product_words }
+    /// Replaces the card's buffers. Returns `None` if the card fails.
+    fn allocate(&mut self, product_words: u64) -> Option<CardRoom> {
+        let with_transit = |bytes: u64| bytes + bytes.div_ceil(TRANSIT_SHARE);
+        let reserve = |words| memory::reserve_for_card(with_transit(GpuCard::bytes_max(words)));
+        if self.shared_memory.is_some() {
+            // The machine's free memory includes the old buffers only when they are gone.
+            self.channel.ask(&self.release()).ok()?;
+        }
+        self.shared_memory = None;
+        self.shared_memory =
+            (self.slot.adapter.shares_memory && product_words > 0).then(|| reserve(product_words));
+        let bytes_max =
+            self.shared_memory.as_ref().map(|shared| shared.bytes() * TRANSIT_SHARE / (TRANSIT_SHARE + 1));
+        let request = CardRequest::Reserve { variant: self.variant, product_words, bytes_max };
+        let Ok(CardReply::Room { room, allocated_bytes }) = self.channel.ask(&request) else { return None };
+        if let Some(shared) = &mut self.shared_memory {
+            shared.shrink_to(with_transit(allocated_bytes));
+        }
+        Some(room)
+    }
+
+    fn release(&self) -> CardRequest {
+        CardRequest::Reserve { variant: self.variant, product_words: 0, bytes_max: None }
     }
 }
 
@@ -78,7 +112,7 @@ impl LongCard for RemoteLongCard {
     fn reserve(&mut self, product_words: u64) -> CardRoom {
         if !self.has_stopped
             && self.finish_begun(&|_| true)
-            && let Ok(CardReply::Room(room)) = self.channel.ask(&self.reservation(product_words))
+            && let Some(room) = self.allocate(product_words)
         {
             return room;
         }
@@ -136,6 +170,6 @@ impl Drop for RemoteLongCard {
         if !self.has_stopped {
             self.slot.note_success(&DECIMALS);
         }
-        self.channel.send(&self.reservation(0), &[]);
+        self.channel.send(&self.release(), &[]);
     }
 }

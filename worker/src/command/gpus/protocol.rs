@@ -63,6 +63,8 @@ pub(crate) enum CardRequest {
     Reserve {
         variant: Variant,
         product_words: u64,
+        /// What the machine can spare, if the card shares its memory.
+        bytes_max: Option<u64>,
     },
     /// The words of each write are attached.
     Operate {
@@ -110,7 +112,10 @@ pub(crate) enum CardReply {
         host_work: u64,
     },
     Residues(Vec<RangeResidues>),
-    Room(CardRoom),
+    Room {
+        room: CardRoom,
+        allocated_bytes: u64,
+    },
     /// The time that the operations took. The words of each read are attached.
     Operated(Duration),
     Tests(CardTestPlan),

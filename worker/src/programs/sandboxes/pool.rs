@@ -17,6 +17,7 @@ use super::{
     shared_file::SharedFile,
     shared_work::SharedWork,
 };
+use crate::machine::memory;
 
 /// A process that has loaded this many programs is replaced.
 const PROGRAMS_MAX: usize = 16;
@@ -135,6 +136,21 @@ impl SandboxPool {
         Self { executable, code_cache, idle: Mutex::default(), compilations: Mutex::default() }
     }
 
+    /// Returns the arguments of [`Self::new`].
+    pub(super) fn settings(&self) -> (SandboxExecutable, Option<CodeCacheSettings>) {
+        (self.executable.clone(), self.code_cache.clone())
+    }
+
+    /// Returns the size of the machine code that the worker holds.
+    pub(super) fn code_bytes(&self) -> u64 {
+        let compilations = self.compilations.lock().unwrap_or_else(PoisonError::into_inner);
+        compilations
+            .iter()
+            .filter_map(|(_, compilation)| compilation.value())
+            .map(|compiled| compiled.bytes())
+            .sum()
+    }
+
     /// Returns a request for [`Self::execute`] that has no runs yet.
     pub(super) fn request(&self, program: &PooledProgram, launch: ProgramLaunch<'_>) -> SandboxRequest {
         SandboxRequest {
@@ -201,10 +217,11 @@ impl SandboxPool {
         request: &SandboxRequest,
     ) -> Result<Arc<Compilation>, NotRun> {
         let mut compilations = self.compilations.lock().unwrap_or_else(PoisonError::into_inner);
+        let bytes_max = memory::sandbox_cache_bytes(LOADED_BYTES_MAX);
         let mut newer_bytes = 0;
         compilations.retain(|(known, compilation)| {
             newer_bytes += compilation.value().map_or(0, |compiled| compiled.bytes());
-            !compilation.has_failed() && (newer_bytes <= LOADED_BYTES_MAX || *known == program.id)
+            !compilation.has_failed() && (newer_bytes <= bytes_max || *known == program.id)
         });
         if let Some((_, compilation)) = compilations.iter().find(|(known, _)| *known == program.id) {
             return Ok(Arc::clone(compilation));

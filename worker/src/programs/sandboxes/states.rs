@@ -21,6 +21,7 @@ use super::{
     shared_file::SharedFile,
     shared_work::SharedWork,
 };
+use crate::machine::memory;
 
 /// The maximum number of states that a worker keeps. Each is an open file.
 const STATES_MAX: usize = 64;
@@ -48,6 +49,10 @@ struct StateEntry {
 }
 
 impl StateEntry {
+    fn bytes(&self) -> u64 {
+        self.work.value().and_then(|state| state.file.as_ref().map(SharedFile::bytes)).unwrap_or(0)
+    }
+
     /// Returns whether the preparation would end in the same way under `bounds`.
     fn holds_under(&self, bounds: Bounds) -> bool {
         if self.bounds.instructions == bounds.instructions && self.bounds.memory_mib == bounds.memory_mib {
@@ -95,16 +100,20 @@ impl PreparedStates {
         state
     }
 
+    pub(super) fn bytes(&self) -> u64 {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().map(StateEntry::bytes).sum()
+    }
+
     /// Drops the oldest states that exceed the room, but none of `in_use`.
     fn evict(&self, in_use: &[Preparation]) {
+        let bytes_max = memory::sandbox_cache_bytes(PROGRAM_STATES_BYTES_MAX);
         let mut count = 0;
         let mut bytes = 0;
         self.0.lock().unwrap_or_else(PoisonError::into_inner).retain(|entry| {
             count += 1;
-            bytes +=
-                entry.work.value().and_then(|state| state.file.as_ref().map(SharedFile::bytes)).unwrap_or(0);
+            bytes += entry.bytes();
             let is_in_use = count <= in_use.len() && in_use.iter().any(|step| step.key == entry.key);
-            is_in_use || (count <= STATES_MAX && bytes <= PROGRAM_STATES_BYTES_MAX)
+            is_in_use || (count <= STATES_MAX && bytes <= bytes_max)
         });
     }
 }

@@ -77,7 +77,13 @@ impl UnitComputer {
         let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
         let bytes = engine::memory_bytes(task, formula, false, NonZeroUsize::MIN);
         let reserved = memory::reserve_now(bytes, NonZeroUsize::MIN);
-        let reserved = reserved.map_err(|error| Unanswered::Trouble(error.to_string()))?;
+        let reserved = reserved.map_err(|error| {
+            if memory::is_held_by_others(&error) {
+                Unanswered::Postponed
+            } else {
+                Unanswered::Trouble(memory::explain(&error))
+            }
+        })?;
         if bytes > 0 && reserved.is_none() {
             return Err(Unanswered::Postponed);
         }

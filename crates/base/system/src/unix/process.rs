@@ -8,13 +8,26 @@ use nix::sys::{
 };
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-pub(crate) fn free_and_own_bytes() -> Option<(u64, u64)> {
+use crate::memory_figures::{MachineMemory, MemoryBound};
+
+pub(crate) fn memory() -> Option<MachineMemory> {
     if cfg!(not(target_os = "macos")) {
         return None;
     }
     let mut system = sysinfo::System::new().ok()?;
     system.refresh_memory();
-    Some((system.total_memory(), 0))
+    let id = sysinfo::Pid::from_u32(std::process::id());
+    let figures = sysinfo::ProcessRefreshKind::nothing().without_tasks().with_memory();
+    system.refresh_processes_specifics(sysinfo::ProcessesToUpdate::Some(&[id]), false, figures);
+    let installed_bytes = system.total_memory();
+    // Used memory is what programs hold, what is wired, and what is compressed. sysinfo's `available_memory` would count
+    // the pages of running programs as free.
+    let free = installed_bytes.saturating_sub(system.used_memory());
+    Some(MachineMemory {
+        installed_bytes,
+        physical: MemoryBound { free, own: system.process(id).map_or(0, sysinfo::Process::memory) },
+        allocatable: MemoryBound { free: installed_bytes, own: 0 },
+    })
 }
 
 pub(crate) fn time_of_reaped_children() -> Duration {

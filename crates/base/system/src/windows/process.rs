@@ -9,9 +9,10 @@ use windows_sys::Win32::System::{
 };
 
 use super::calls::{check, size_bytes};
+use crate::memory_figures::{MachineMemory, MemoryBound};
 
-/// Both are of committed memory, which these structures name after the page file. sysinfo does not tell how much is left.
-pub(crate) fn free_and_own_bytes() -> Option<(u64, u64)> {
+/// These structures name committed memory after the page file. sysinfo does not tell how much of it is left.
+pub(crate) fn memory() -> Option<MachineMemory> {
     let mut machine = MEMORYSTATUSEX { dwLength: size_bytes::<MEMORYSTATUSEX>(), ..Default::default() };
     let mut own = PROCESS_MEMORY_COUNTERS::default();
     let own_bytes = size_bytes::<PROCESS_MEMORY_COUNTERS>();
@@ -20,7 +21,11 @@ pub(crate) fn free_and_own_bytes() -> Option<(u64, u64)> {
         check(GlobalMemoryStatusEx(&raw mut machine)).ok()?;
         check(K32GetProcessMemoryInfo(GetCurrentProcess(), &raw mut own, own_bytes)).ok()?;
     }
-    Some((machine.ullAvailPageFile, own.PagefileUsage as u64))
+    Some(MachineMemory {
+        installed_bytes: machine.ullTotalPhys,
+        physical: MemoryBound { free: machine.ullAvailPhys, own: own.WorkingSetSize as u64 },
+        allocatable: MemoryBound { free: machine.ullAvailPageFile, own: own.PagefileUsage as u64 },
+    })
 }
 
 /// Windows does not add it to the parent's.

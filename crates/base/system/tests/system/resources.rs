@@ -25,7 +25,11 @@ fn work_and_memory_show_in_the_use_of_resources() {
 #[test]
 fn a_machine_without_proc_tells_about_itself() {
     let is_told = cfg!(not(target_os = "linux"));
-    assert_eq!(machine::memory().is_some_and(|memory| memory.free > 100 << 20), is_told);
+    assert_eq!(machine::memory().is_some(), is_told);
+    if let Some(memory) = machine::memory() {
+        assert!(memory.allocatable.free > 100 << 20, "{memory:?}");
+        assert!((1..memory.installed_bytes).contains(&memory.physical.free), "{memory:?}");
+    }
     assert_eq!(machine::firmware_id().is_some(), is_told);
     assert_eq!(machine::processor_model().is_some_and(|model| !model.is_empty()), is_told);
     assert!(machine::host_name().is_some_and(|name| !name.is_empty()));

@@ -12,7 +12,7 @@ use crate::{
     dispatch,
     input::{Rejected, TaskKey},
     jobs::{Job, task_of},
-    tally::Tally,
+    tally::{Failure, Tally},
 };
 
 /// A task that all present workers have failed waits this long for a worker that has left.
@@ -63,13 +63,17 @@ impl Machine {
             self.note_forfeit(worker, task_of(&replica));
             self.evaluate(task_of(&replica), now_ms);
         } else {
-            self.fail_replica(worker, replica, &reason);
+            self.end_as_failed(worker, replica, &reason, lacks_memory);
         }
         Ok(())
     }
 
     /// Ends a replica as failed, and excludes its worker from the task.
     pub(super) fn fail_replica(&mut self, worker: NodeId, replica: ReplicaId, reason: &str) {
+        self.end_as_failed(worker, replica, reason, false);
+    }
+
+    fn end_as_failed(&mut self, worker: NodeId, replica: ReplicaId, reason: &str, lacks_memory: bool) {
         let task = task_of(&replica);
         let now_ms = self.now_ms;
         self.end_lease(&replica, &worker);
@@ -81,7 +85,7 @@ impl Machine {
             .change_failures(&worker, |record| record.note_failure(worker, task, weight, reason, now_ms));
         let Some(failure) = failure else { return };
         let earlier = tally.failures().len();
-        tally.fail(replica.number, failure);
+        tally.fail(replica.number, Failure { lacks_memory, ..failure });
         if tally.is_open() && tally.failures().len() > earlier {
             job.failing_workers.note_failure(worker);
         }
@@ -112,10 +116,10 @@ impl Machine {
         self.jobs.cancel_recheck(task);
     }
 
-    /// Counts the failures of an accepted task against their workers.
+    /// Counts the failures of an accepted task against their workers. A lack of memory is no fault of a worker.
     pub(super) fn strike_failed_workers(&mut self, task: TaskKey) {
         let Some(tally) = self.jobs.tally(task) else { return };
-        for failure in tally.failures() {
+        for failure in tally.failures().iter().filter(|failure| !failure.lacks_memory) {
             self.roster.change_failures(&failure.worker, |record| {
                 record.strike(failure, tally.terms().weight, self.now_ms);
             });

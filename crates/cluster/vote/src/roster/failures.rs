@@ -95,6 +95,7 @@ impl FailureRecord {
             reason,
             completions: self.completions[class as usize],
             is_expected: self.has_strikes(),
+            lacks_memory: false,
         }
     }
 

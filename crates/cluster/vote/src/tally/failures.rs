@@ -27,6 +27,8 @@ pub(crate) struct Failure {
     pub(crate) completions: u64,
     /// Whether the worker was known to fail tasks that others complete.
     pub(crate) is_expected: bool,
+    /// A lack of memory is a failure only of a task with a fallback.
+    pub(crate) lacks_memory: bool,
 }
 
 #[derive(Debug, Default)]

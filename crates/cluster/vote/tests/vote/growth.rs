@@ -73,3 +73,20 @@ fn a_task_without_a_fallback_waits_for_a_worker_with_the_memory() {
     cluster.run();
     assert_eq!(cluster.over, None);
 }
+
+#[test]
+fn a_lack_of_memory_for_a_task_with_a_fallback_does_not_count_against_the_worker() {
+    for seed in 0..20 {
+        let mut cluster = VoteCluster::new(false, seed);
+        let small = cluster.add("small", FakeBehaviour::TooSmallFor(TASK_WITH_FALLBACK));
+        for name in ["ada", "bea", "cai"] {
+            cluster.add(name, FakeBehaviour::Honest);
+        }
+        cluster.grows_to = TASKS;
+        cluster.submit(Policy::default(), STAGE_TASKS);
+        while cluster.deliver_one() {
+            assert_eq!(cluster.machine.failures(&small, cluster.now_ms), None, "seed {seed}");
+        }
+        assert!(cluster.verdicts[&TASK_WITH_FALLBACK].accepted().is_some(), "seed {seed}");
+    }
+}

@@ -34,7 +34,37 @@ pub(super) struct MemorySizes {
     pub(super) transform_words: u32,
 }
 
+fn points_log2_for(product_words: u64) -> u32 {
+    product_words.next_power_of_two().ilog2().clamp(TILE_LOG2, POINTS_LOG2_MAX)
+}
+
 impl MemorySizes {
+    fn new(points_log2: u32, is_ample: bool, buffer_words: u64) -> Option<Self> {
+        let [ample, least] = PRODUCTS_HELD.map(|products| products << points_log2);
+        let mut memory_words = least;
+        let mut transform_words = TRANSFORMS_MIN << points_log2;
+        if is_ample {
+            memory_words = ample.min(buffer_words).max(least);
+            transform_words =
+                (TRANSFORMS_MAX << points_log2).min(AMPLE_SCRATCH_WORDS_MAX).max(transform_words);
+        }
+        let room = CardRoom { memory_words: memory_words.try_into().ok()?, product_words: 1 << points_log2 };
+        Some(Self { room, transform_words: transform_words.try_into().ok()? })
+    }
+
+    /// Returns the largest of any device's [choices](Self::choices).
+    pub(super) fn largest(product_words: u64) -> Option<Self> {
+        Self::new(points_log2_for(product_words), true, BUFFER_BYTES_MAX / 4)
+    }
+
+    fn scratch_words(self) -> u64 {
+        u64::from(self.transform_words) + records_words(self.room.memory_words.into())
+    }
+
+    pub(super) fn bytes(self) -> u64 {
+        4 * (u64::from(self.room.memory_words) + self.scratch_words())
+    }
+
     /// Lists the sizes that the device allows within `bytes_max`, from those for `product_words` downwards.
     pub(super) fn choices(device: &Device, product_words: u64, bytes_max: u64) -> impl Iterator<Item = Self> {
         let limits = device.gpu().limits();
@@ -45,24 +75,12 @@ impl MemorySizes {
             && limits.max_storage_buffers_per_shader_stage >= 4;
         let buffer_words =
             limits.max_storage_buffer_binding_size.min(limits.max_buffer_size).min(BUFFER_BYTES_MAX) / 4;
-        let longest = product_words.next_power_of_two().ilog2().clamp(TILE_LOG2, POINTS_LOG2_MAX);
         let sizes = move |points_log2: u32, is_ample: bool| {
-            let [ample, least] = PRODUCTS_HELD.map(|products| products << points_log2);
-            let mut memory_words = least;
-            let mut transform_words = TRANSFORMS_MIN << points_log2;
-            if is_ample {
-                memory_words = ample.min(buffer_words).max(least);
-                transform_words =
-                    (TRANSFORMS_MAX << points_log2).min(AMPLE_SCRATCH_WORDS_MAX).max(transform_words);
-            }
-            let scratch_words = transform_words + records_words(memory_words);
-            let fits = memory_words.max(scratch_words) <= buffer_words
-                && 4 * (memory_words + scratch_words) <= bytes_max;
-            let room =
-                CardRoom { memory_words: memory_words.try_into().ok()?, product_words: 1 << points_log2 };
-            (is_supported && fits).then_some(Self { room, transform_words: transform_words.try_into().ok()? })
+            let sizes = Self::new(points_log2, is_ample, buffer_words)?;
+            let longer_words = u64::from(sizes.room.memory_words).max(sizes.scratch_words());
+            (is_supported && longer_words <= buffer_words && sizes.bytes() <= bytes_max).then_some(sizes)
         };
-        (TILE_LOG2..=longest)
+        (TILE_LOG2..=points_log2_for(product_words))
             .rev()
             .flat_map(move |points_log2| [sizes(points_log2, true), sizes(points_log2, false)])
             .flatten()
@@ -114,10 +132,9 @@ impl LongMemory {
         let _call = DriverCall::begin();
         let copied = BufferUsages::STORAGE | BufferUsages::COPY_DST | BufferUsages::COPY_SRC;
         let memory_words = u64::from(sizes.room.memory_words);
-        let scratch_words = u64::from(sizes.transform_words) + records_words(memory_words);
         let scope = device.gpu().push_error_scope(wgpu::ErrorFilter::OutOfMemory);
         let numbers = device.buffer(4 * memory_words, copied);
-        let scratch = device.buffer(4 * scratch_words, BufferUsages::STORAGE);
+        let scratch = device.buffer(4 * sizes.scratch_words(), BufferUsages::STORAGE);
         if pollster::block_on(scope.pop()).is_some() {
             return None;
         }

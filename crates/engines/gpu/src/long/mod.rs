@@ -22,7 +22,7 @@ use self::{
 };
 use crate::{GpuEngine, adapter::GpuAdapter, fault::GpuError, vulkan};
 
-/// The memory that one computation takes of a card that shares the machine's, or does not tell the size of its own.
+/// The memory that one computation takes of a card that does not tell how much it may have.
 const UNKNOWN_SPARE_BYTES: u64 = 1 << 30;
 
 /// A device's state for long integers.
@@ -45,6 +45,16 @@ pub struct GpuCard {
 impl GpuCard {
     pub fn new(engine: Arc<GpuEngine>, spare_bytes: u64) -> Self {
         Self { engine, spare_bytes, memory: None }
+    }
+
+    /// Returns the most memory that any card allocates for products of `product_words`.
+    pub fn bytes_max(product_words: u64) -> u64 {
+        MemorySizes::largest(product_words).filter(|_| product_words > 0).map_or(0, MemorySizes::bytes)
+    }
+
+    /// Returns the memory that [`LongCard::reserve`] has allocated.
+    pub fn allocated_bytes(&self) -> u64 {
+        self.memory.as_ref().map_or(0, |memory| memory.sizes.bytes())
     }
 
     /// Returns the error for [`LongCard::reject`].
@@ -83,12 +93,23 @@ impl LongCard for GpuCard {
 }
 
 impl GpuAdapter {
-    /// Returns the memory that one computation may take for long integers: three quarters of what is free on the card.
-    /// Beyond that, a driver may move buffers to the machine's memory.
+    /// Returns whether the card's buffers are in the machine's memory.
+    pub fn shares_memory(&self) -> bool {
+        matches!(self.info().device_type, wgpu::DeviceType::IntegratedGpu | wgpu::DeviceType::Cpu)
+    }
+
+    /// Returns the memory that the device allows one computation for long integers: three quarters of what is free on the
+    /// card. Beyond that, a driver may move buffers elsewhere. If the card [shares the machine's](Self::shares_memory), the
+    /// caller must also bound this by what the machine can spare.
     pub fn spare_bytes(&self) -> u64 {
-        let has_own = self.info().device_type == wgpu::DeviceType::DiscreteGpu;
-        let memory = vulkan::memory(self.wgpu()).filter(|_| has_own);
-        memory.map_or(UNKNOWN_SPARE_BYTES, |memory| memory.free_bytes.unwrap_or(memory.total_bytes) / 4 * 3)
+        let is_told = self.shares_memory() || self.info().device_type == wgpu::DeviceType::DiscreteGpu;
+        if let Some(memory) = vulkan::memory(self.wgpu()).filter(|_| is_told) {
+            return memory.free_bytes.unwrap_or(memory.total_bytes) / 4 * 3;
+        }
+        // wgpu does not pass on Metal's recommended working set. On Apple's own chips, that exceeds half of the memory.
+        let is_apple_silicon = cfg!(all(target_os = "macos", target_arch = "aarch64"));
+        let machine = system::machine::memory().filter(|_| is_apple_silicon);
+        machine.map_or(UNKNOWN_SPARE_BYTES, |machine| machine.installed_bytes / 2)
     }
 }
 

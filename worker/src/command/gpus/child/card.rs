@@ -150,12 +150,14 @@ impl ChannelWork {
                     card().engine_for_work(variant)?.series_residues(&series, terms, &moduli, control);
                 checked(residues.map(CardReply::Residues))?
             }
-            CardRequest::Reserve { variant, product_words } => {
+            CardRequest::Reserve { variant, product_words, bytes_max } => {
                 let _call = DriverCall::begin();
                 self.long_integers = None;
+                let spare_bytes = card().adapter.spare_bytes().min(bytes_max.unwrap_or(u64::MAX));
                 let long_integers =
-                    GpuCard::new(card().engine_for_work(variant)?, card().adapter.spare_bytes());
-                checked(Ok(CardReply::Room(self.long_integers.insert(long_integers).reserve(product_words))))?
+                    self.long_integers.insert(GpuCard::new(card().engine_for_work(variant)?, spare_bytes));
+                let room = long_integers.reserve(product_words);
+                checked(Ok(CardReply::Room { room, allocated_bytes: long_integers.allocated_bytes() }))?
             }
             CardRequest::Operate { operations, reads } => {
                 checked(Ok(self.operate(operations, &reads, attached, control)))?
