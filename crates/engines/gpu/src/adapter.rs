@@ -2,6 +2,8 @@
 //!
 //! A software adapter (Mesa's lavapipe) works like any other, but is selected only by name or index, or if
 //! there is no hardware adapter.
+//!
+//! A card that several drivers offer has an adapter for each. All of them are the unit of the first.
 
 use std::{collections::BTreeMap, convert::Infallible, fmt, path::Path, str::FromStr};
 
@@ -11,6 +13,7 @@ use wire::{
 };
 
 use super::{
+    allotment,
     cards::{CardVendor, PciCard},
     diagnosis::{DiagnosedHost, GpuProblem, OfferedAdapter},
     fault::GpuError,
@@ -22,11 +25,11 @@ use super::{
 /// A user's selection of adapters.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum GpuChoice {
-    /// Every hardware adapter, or the software adapters if there is no hardware.
+    /// Every hardware adapter that is not withheld, or the software adapters if there is none.
     Best,
     /// The adapter at this index in the list.
     Index(usize),
-    /// The adapters whose name contains this string, ignoring case.
+    /// The adapters whose name contains this string, ignoring case. Withheld ones count only if no other matches.
     Name(String),
     /// The cards that Slurm has given to this process.
     Slurm,
@@ -62,8 +65,11 @@ pub struct GpuAdapter {
     adapter: wgpu::Adapter,
     info: wgpu::AdapterInfo,
     index: usize,
+    /// The index of the first adapter of the same card.
+    card: usize,
     device_name: String,
     uuid: Option<u128>,
+    withheld: Option<String>,
 }
 
 impl GpuAdapter {
@@ -92,37 +98,45 @@ impl GpuAdapter {
         }
         found.sort_by_key(|(info, _)| rank(info.device_type));
         let device_names = numbered(found.iter().map(|(info, _)| model_name(info)).collect());
-        // A software driver gives the same UUID on every machine.
-        let uuid_of = |(info, adapter): &(wgpu::AdapterInfo, wgpu::Adapter)| {
-            vulkan::uuid(adapter).filter(|_| info.device_type != wgpu::DeviceType::Cpu)
+        let place_of = |(info, adapter): &(wgpu::AdapterInfo, wgpu::Adapter)| {
+            // A software driver gives the same UUID on every machine.
+            if info.device_type == wgpu::DeviceType::Cpu {
+                return CardPlace::default();
+            }
+            CardPlace { bus_address: info.device_pci_bus_id.clone(), uuid: vulkan::uuid(adapter) }
         };
-        let uuids = only_unique(&found.iter().map(uuid_of).collect::<Vec<_>>());
+        let places: Vec<CardPlace> = found.iter().map(place_of).collect();
+        let cards = first_adapters(&places);
+        let uuids = only_unique(&places, &cards);
         let adapter = |(index, ((info, adapter), device_name))| Self {
             adapter,
             info,
             index,
+            card: cards[index],
             device_name,
             uuid: uuids[index],
+            withheld: None,
         };
-        found.into_iter().zip(device_names).enumerate().map(adapter).collect()
+        let mut all: Vec<Self> = found.into_iter().zip(device_names).enumerate().map(adapter).collect();
+        mark_withheld(&mut all);
+        all
     }
 
     /// Returns those of `all` that match any of `choices`, without duplicates.
     ///
     /// # Errors
-    /// Returns [`GpuError::NoAdapter`] if the machine has no adapter, and [`GpuError::NoSuchAdapter`] or
-    /// [`GpuError::Slurm`] if a choice matches none.
+    /// Returns [`GpuError::NoAdapter`] if the machine has no adapter, and [`GpuError::NoSuchAdapter`],
+    /// [`GpuError::Slurm`] or [`GpuError::Withheld`] if a choice matches none.
     pub fn choose_among(all: &[Self], choices: &[GpuChoice]) -> Result<Vec<Self>, GpuError> {
         if all.is_empty() && !choices.is_empty() {
             return Err(GpuError::NoAdapter(Self::problems(all)));
         }
-        let names: Vec<String> = all.iter().map(Self::name).collect();
-        let is_hardware: Vec<bool> = all.iter().map(Self::is_hardware).collect();
+        let candidates: Vec<Candidate> = all.iter().map(Self::candidate).collect();
         let mut selected = Vec::new();
         for choice in choices {
             selected.extend(match choice {
                 GpuChoice::Slurm => given_by_slurm(all)?,
-                _ => selected_indices(choice, &names, &is_hardware)?,
+                _ => selected_indices(choice, &candidates)?,
             });
         }
         selected.sort_unstable();
@@ -135,14 +149,17 @@ impl GpuAdapter {
         if cfg!(not(target_os = "linux")) {
             return Vec::new();
         }
-        let offered = |adapter: &Self| {
-            if adapter.is_hardware() {
-                OfferedAdapter::Hardware(adapter.vendor())
-            } else {
-                OfferedAdapter::Software
-            }
-        };
-        DiagnosedHost::own().problems(&all.iter().map(offered).collect::<Vec<_>>())
+        DiagnosedHost::own().problems(&all.iter().map(Self::offered).collect::<Vec<_>>())
+    }
+
+    /// Returns what the diagnosis needs to know of this adapter.
+    pub fn offered(&self) -> OfferedAdapter {
+        if self.is_hardware() { OfferedAdapter::Hardware(self.vendor()) } else { OfferedAdapter::Software }
+    }
+
+    /// Returns why the card belongs to other jobs, if it does.
+    pub fn withheld(&self) -> Option<&str> {
+        self.withheld.as_deref()
     }
 
     /// Returns the adapter's index, which changes when adapters are added or removed.
@@ -188,9 +205,9 @@ impl GpuAdapter {
         self.device_name.clone()
     }
 
-    /// Returns the adapter as a unit, such as `gpu 0`.
+    /// Returns the adapter's card as a unit, such as `gpu 0`.
     pub fn unit(&self) -> Unit {
-        Unit::Gpu(u16::try_from(self.index).unwrap_or(u16::MAX))
+        Unit::Gpu(u16::try_from(self.card).unwrap_or(u16::MAX))
     }
 
     /// Returns the unit with what tells its card from others. A UUID that does not do so is left out.
@@ -222,6 +239,10 @@ impl GpuAdapter {
             ("maxComputeInvocationsPerWorkgroup", limits.max_compute_invocations_per_workgroup.into()),
             ("maxComputeWorkgroupStorageSize", limits.max_compute_workgroup_storage_size.into()),
         ]
+    }
+
+    fn candidate(&self) -> Candidate {
+        Candidate { name: self.name(), is_hardware: self.is_hardware(), withheld: self.withheld.clone() }
     }
 
     fn vendor(&self) -> Option<CardVendor> {
@@ -268,10 +289,46 @@ fn numbered(names: Vec<String>) -> Vec<String> {
     names.into_iter().map(number).collect()
 }
 
-/// Removes every UUID that occurs more than once.
-fn only_unique(uuids: &[Option<u128>]) -> Vec<Option<u128>> {
-    let is_unique = |uuid: &u128| uuids.iter().filter(|other| **other == Some(*uuid)).count() == 1;
-    uuids.iter().map(|uuid| uuid.filter(is_unique)).collect()
+/// What a driver tells about where its card is.
+#[derive(Debug, Default)]
+struct CardPlace {
+    /// Empty if the driver tells none.
+    bus_address: String,
+    uuid: Option<u128>,
+}
+
+impl CardPlace {
+    /// The bus decides, because some drivers give all cards of a model the same UUID.
+    fn is(&self, other: &Self) -> bool {
+        if self.bus_address.is_empty() || other.bus_address.is_empty() {
+            return self.uuid.is_some() && self.uuid == other.uuid;
+        }
+        self.bus_address == other.bus_address
+    }
+}
+
+/// Returns for each adapter the index of the first one of the same card.
+fn first_adapters(places: &[CardPlace]) -> Vec<usize> {
+    let mut firsts: Vec<usize> = Vec::new();
+    for (index, place) in places.iter().enumerate() {
+        let fits = |first: &usize| {
+            let mut same_card = places.iter().zip(&firsts).filter(|(_, card)| *card == first).map(|(known, _)| known);
+            let is_elsewhere = |known: &CardPlace| {
+                !known.bus_address.is_empty() && !place.bus_address.is_empty() && !known.is(place)
+            };
+            same_card.clone().any(|known| known.is(place)) && !same_card.any(is_elsewhere)
+        };
+        let first = (0..index).find(fits).unwrap_or(index);
+        firsts.push(first);
+    }
+    firsts
+}
+
+/// Returns the UUIDs, without those that several `cards` have.
+fn only_unique(places: &[CardPlace], cards: &[usize]) -> Vec<Option<u128>> {
+    let adapters = || places.iter().map(|place| place.uuid).zip(cards);
+    let is_unique = |uuid, card| adapters().all(|(other, its_card)| other != Some(uuid) || its_card == card);
+    adapters().map(|(uuid, card)| uuid.filter(|uuid| is_unique(*uuid, card))).collect()
 }
 
 /// Formats a UUID as `vulkaninfo` does, and as `nvidia-smi` does after `GPU-`.
@@ -300,48 +357,69 @@ fn is_same_device(one: &wgpu::AdapterInfo, other: &wgpu::AdapterInfo) -> bool {
             || other.device_pci_bus_id.is_empty())
 }
 
-/// Returns the indices of the adapters that Slurm has given to this process. Only those of the best kind count: Slurm
-/// does not manage an integrated GPU beside discrete ones.
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok()
+}
+
+/// Describes each card once, by its first adapter.
+fn schedulable_cards(all: &[GpuAdapter]) -> Vec<SchedulableCard> {
+    let card = |adapter: &GpuAdapter| SchedulableCard {
+        index: adapter.index,
+        rank: rank(adapter.info.device_type),
+        vendor: adapter.vendor(),
+        bus_address: adapter.info.device_pci_bus_id.clone(),
+        uuid: adapter.uuid.map(uuid_text),
+    };
+    all.iter().filter(|adapter| adapter.card == adapter.index).map(card).collect()
+}
+
+fn mark_withheld(all: &mut [GpuAdapter]) {
+    let mut cards = schedulable_cards(all);
+    cards.retain(|card| all[card.index].is_hardware());
+    let reasons = allotment::withheld(&variable, &cards, &|| PciCard::all(Path::new("/")));
+    for (card, reason) in cards.iter().zip(reasons) {
+        for adapter in all.iter_mut().filter(|adapter| adapter.card == card.index) {
+            adapter.withheld.clone_from(&reason);
+        }
+    }
+}
+
+/// Returns the indices of the adapters of the cards that Slurm has given to this process.
 fn given_by_slurm(all: &[GpuAdapter]) -> Result<Vec<usize>, GpuError> {
-    let best_rank = all.iter().map(|adapter| rank(adapter.info.device_type)).min();
-    let offered: Vec<SchedulableCard> = all
-        .iter()
-        .filter(|adapter| Some(rank(adapter.info.device_type)) == best_rank)
-        .map(|adapter| SchedulableCard {
-            index: adapter.index,
-            vendor: adapter.vendor(),
-            bus_address: adapter.info.device_pci_bus_id.clone(),
-            uuid: adapter.uuid.map(uuid_text),
-        })
-        .collect();
-    Ok(slurm::given_cards(&|name| std::env::var(name).ok(), &offered, &PciCard::all(Path::new("/")))?)
+    let cards = slurm::given_cards(&variable, &schedulable_cards(all), &PciCard::all(Path::new("/")))?;
+    Ok(all.iter().filter(|adapter| cards.contains(&adapter.card)).map(GpuAdapter::index).collect())
+}
+
+/// What a choice needs to know of an adapter.
+struct Candidate {
+    name: String,
+    is_hardware: bool,
+    withheld: Option<String>,
 }
 
 /// Returns the indices of the adapters that `choice` selects.
-fn selected_indices(
-    choice: &GpuChoice,
-    names: &[String],
-    is_hardware: &[bool],
-) -> Result<Vec<usize>, GpuError> {
-    let any_hardware = is_hardware.contains(&true);
-    let is_selected = |position: usize, name: &str| match choice {
-        GpuChoice::Best => !any_hardware || is_hardware.get(position) == Some(&true),
-        GpuChoice::Index(index) => *index == position,
-        GpuChoice::Name(part) => name.to_lowercase().contains(&part.to_lowercase()),
+fn selected_indices(choice: &GpuChoice, all: &[Candidate]) -> Result<Vec<usize>, GpuError> {
+    let is_free = |index: &usize| all[*index].withheld.is_none();
+    let matches = |index: &usize| match choice {
+        GpuChoice::Best => is_free(index),
+        GpuChoice::Index(wanted) => wanted == index,
+        GpuChoice::Name(part) => all[*index].name.to_lowercase().contains(&part.to_lowercase()),
         GpuChoice::Slurm => false,
     };
-    let selected: Vec<usize> = names
-        .iter()
-        .enumerate()
-        .filter(|(position, name)| is_selected(*position, name))
-        .map(|(position, _)| position)
-        .collect();
-    if selected.is_empty() {
-        let known: Vec<String> =
-            names.iter().enumerate().map(|(position, name)| format!("{position} ({name})")).collect();
-        return Err(GpuError::NoSuchAdapter { wanted: choice.to_string(), known: known.join(", ") });
+    let is_preferred = |index: &usize| is_free(index) && (*choice != GpuChoice::Best || all[*index].is_hardware);
+    let mut selected: Vec<usize> = (0..all.len()).filter(matches).collect();
+    if selected.iter().any(is_preferred) {
+        selected.retain(is_preferred);
     }
-    Ok(selected)
+    if !selected.is_empty() {
+        return Ok(selected);
+    }
+    if let (GpuChoice::Best, Some(Candidate { name, withheld: Some(reason), .. })) = (choice, all.first()) {
+        return Err(GpuError::Withheld { device: name.clone(), reason: reason.clone() });
+    }
+    let known: Vec<String> =
+        all.iter().enumerate().map(|(index, adapter)| format!("{index} ({})", adapter.name)).collect();
+    Err(GpuError::NoSuchAdapter { wanted: choice.to_string(), known: known.join(", ") })
 }
 
 #[cfg(test)]
@@ -350,6 +428,16 @@ mod tests {
 
     fn names(list: &[&str]) -> Vec<String> {
         list.iter().map(|name| (*name).to_owned()).collect()
+    }
+
+    /// An adapter is withheld if its name ends in `!`.
+    fn candidates(names: &[&str]) -> Vec<Candidate> {
+        let candidate = |name: &&str| Candidate {
+            name: (*name).to_owned(),
+            is_hardware: *name != "llvmpipe",
+            withheld: name.ends_with('!').then(|| "it is taken".to_owned()),
+        };
+        names.iter().map(candidate).collect()
     }
 
     fn choice(text: &str) -> GpuChoice {
@@ -361,18 +449,17 @@ mod tests {
 
     #[test]
     fn the_default_is_all_hardware_adapters_or_else_software() {
-        let both = names(&["Big GPU", "Small GPU", "llvmpipe"]);
-        assert_eq!(selected_indices(&GpuChoice::Best, &both, &[true, true, false]), Ok(vec![0, 1]));
-        assert_eq!(selected_indices(&GpuChoice::Best, &names(&["llvmpipe"]), &[false]), Ok(vec![0]));
+        let both = candidates(&["Big GPU", "Small GPU", "llvmpipe"]);
+        assert_eq!(selected_indices(&GpuChoice::Best, &both), Ok(vec![0, 1]));
+        assert_eq!(selected_indices(&GpuChoice::Best, &candidates(&["llvmpipe"])), Ok(vec![0]));
     }
 
     #[test]
     fn a_number_selects_by_index_and_a_string_by_substring() {
-        let all = names(&["Big GPU", "Small GPU", "llvmpipe"]);
-        let hardware = [true, true, false];
-        assert_eq!(selected_indices(&choice("2"), &all, &hardware), Ok(vec![2]));
-        assert_eq!(selected_indices(&choice("LLVM"), &all, &hardware), Ok(vec![2]));
-        assert_eq!(selected_indices(&choice("gpu"), &all, &hardware), Ok(vec![0, 1]));
+        let all = candidates(&["Big GPU", "Small GPU", "llvmpipe"]);
+        assert_eq!(selected_indices(&choice("2"), &all), Ok(vec![2]));
+        assert_eq!(selected_indices(&choice("LLVM"), &all), Ok(vec![2]));
+        assert_eq!(selected_indices(&choice("gpu"), &all), Ok(vec![0, 1]));
         assert_eq!(choice(""), GpuChoice::Best);
     }
 
@@ -388,8 +475,22 @@ mod tests {
     }
 
     #[test]
-    fn a_uuid_that_two_cards_share_names_neither() {
-        assert_eq!(only_unique(&[Some(7), None, Some(9), Some(7)]), [None, None, Some(9), None]);
+    fn the_card_of_another_job_is_taken_only_on_explicit_request() {
+        let all = candidates(&["Big GPU!", "Big GPU", "Small GPU!", "llvmpipe"]);
+        for (text, index) in [("", 1), ("big", 1), ("small", 2), ("0", 0)] {
+            assert_eq!(selected_indices(&choice(text), &all), Ok(vec![index]), "{text}");
+        }
+        assert_eq!(selected_indices(&GpuChoice::Best, &all[2..]), Ok(vec![1]));
+        assert!(matches!(selected_indices(&GpuChoice::Best, &all[..1]), Err(GpuError::Withheld { .. })));
+    }
+
+    #[test]
+    fn a_place_on_the_bus_or_else_a_uuid_is_one_card_and_a_uuid_of_two_cards_names_neither() {
+        let places = [("", 7), ("a", 7), ("b", 7), ("b", 8), ("c", 9), ("", 9), ("", 0), ("", 0)]
+            .map(|(bus, uuid)| CardPlace { bus_address: bus.to_owned(), uuid: (uuid != 0).then_some(uuid) });
+        let cards = first_adapters(&places);
+        assert_eq!(cards, [0, 0, 2, 2, 4, 4, 6, 7]);
+        assert_eq!(only_unique(&places, &cards), [None, None, None, Some(8), Some(9), Some(9), None, None]);
         assert_eq!(
             uuid_text(0x0023_4567_89ab_cdef_0123_4567_89ab_cdef),
             "00234567-89ab-cdef-0123-456789abcdef"
@@ -398,7 +499,7 @@ mod tests {
 
     #[test]
     fn a_choice_without_a_match_lists_the_known_adapters() {
-        let error = selected_indices(&choice("7"), &names(&["llvmpipe"]), &[false]).expect_err("one adapter");
+        let error = selected_indices(&choice("7"), &candidates(&["llvmpipe"])).expect_err("one adapter");
         assert_eq!(error.to_string(), "no GPU adapter is `7`; known are 0 (llvmpipe)");
         let error = GpuAdapter::choose_among(&[], &[GpuChoice::Best]).expect_err("no adapter");
         assert!(error.to_string().starts_with("no GPU adapter was found; "), "{error}");

@@ -13,7 +13,7 @@ const PCI_DEVICES: &str = "sys/bus/pci/devices";
 const DISPLAY_CLASS: u32 = 0x03;
 
 /// A vendor whose cards have a Vulkan driver. The display chips of servers and virtual machines have none.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum CardVendor {
     Amd,
     Intel,

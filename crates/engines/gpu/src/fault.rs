@@ -13,6 +13,12 @@ pub enum GpuError {
     NoAdapter(Vec<GpuProblem>),
     #[error(transparent)]
     Slurm(#[from] SlurmCardsError),
+    /// The machine has cards, and a scheduler has given none of them to this process.
+    #[error("{device} is left to other jobs: {reason}; to take it nevertheless, give --gpu=INDEX")]
+    Withheld {
+        device: String,
+        reason: String,
+    },
     /// No adapter has the requested name or index.
     #[error("no GPU adapter is `{wanted}`; known are {known}")]
     NoSuchAdapter {

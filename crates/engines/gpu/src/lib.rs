@@ -48,6 +48,7 @@
 //! driver by a panic.
 
 mod adapter;
+mod allotment;
 mod cards;
 mod device;
 pub mod diagnosis;

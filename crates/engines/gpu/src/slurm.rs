@@ -32,23 +32,29 @@ pub enum SlurmCardsError {
     Ambiguous { given: usize, offered: usize },
 }
 
-/// An adapter that Slurm may manage.
+/// A card that a scheduler may manage.
 #[derive(Debug, Clone)]
 pub(crate) struct SchedulableCard {
     /// The index of its adapter.
     pub(crate) index: usize,
+    /// Lower for a better kind of card.
+    pub(crate) rank: u8,
     pub(crate) vendor: Option<CardVendor>,
     /// Empty if the driver tells none.
     pub(crate) bus_address: String,
     pub(crate) uuid: Option<String>,
 }
 
-/// Returns the indices of those of the `offered` adapters that Slurm gave to the process with these variables.
+/// Returns the indices of those of the `offered` adapters that Slurm gave to the process with these variables. Only
+/// those of the best kind count: Slurm does not manage an integrated GPU beside discrete ones.
 pub(crate) fn given_cards(
     variable: &dyn Fn(&str) -> Option<String>,
     offered: &[SchedulableCard],
     on_the_bus: &[PciCard],
 ) -> Result<Vec<usize>, SlurmCardsError> {
+    let best_rank = offered.iter().map(|card| card.rank).min();
+    let offered: Vec<_> = offered.iter().filter(|card| Some(card.rank) == best_rank).cloned().collect();
+    let offered = offered.as_slice();
     let numbers = given_numbers(variable)?;
     let visible = variable("CUDA_VISIBLE_DEVICES").unwrap_or_default();
     if visible.starts_with("GPU-") || visible.starts_with("MIG-") {
@@ -59,6 +65,11 @@ pub(crate) fn given_cards(
     }
     let ambiguous = SlurmCardsError::Ambiguous { given: numbers.len(), offered: offered.len() };
     by_bus_order(&numbers, offered, on_the_bus).ok_or(ambiguous)
+}
+
+/// Returns whether the job, though perhaps not this step of it, has cards.
+pub(crate) fn lists_cards(variable: &dyn Fn(&str) -> Option<String>) -> bool {
+    NUMBER_VARIABLES.iter().any(|name| variable(name).is_some())
 }
 
 fn given_numbers(variable: &dyn Fn(&str) -> Option<String>) -> Result<Vec<usize>, SlurmCardsError> {
@@ -83,8 +94,13 @@ fn by_bus_order(
 ) -> Option<Vec<usize>> {
     let vendor = offered.first()?.vendor?;
     let adapter_of = |card: &PciCard| offered.iter().find(|offered| offered.bus_address == card.bus_address);
-    let in_order: Vec<&SchedulableCard> =
+    let mut in_order: Vec<&SchedulableCard> =
         on_the_bus.iter().filter(|card| card.vendor == vendor).map(adapter_of).collect::<Option<_>>()?;
+    // A container may see no bus.
+    if in_order.is_empty() {
+        in_order.extend(offered.iter().filter(|card| card.vendor == Some(vendor) && !card.bus_address.is_empty()));
+        in_order.sort_by_key(|card| &card.bus_address);
+    }
     if in_order.len() != offered.len() {
         return None;
     }
@@ -109,6 +125,7 @@ mod tests {
         }
         let card = |index: usize| SchedulableCard {
             index,
+            rank: 0,
             vendor: Some(CardVendor::Nvidia),
             bus_address: address(offered[index]),
             uuid: Some(format!("u{}", offered[index])),

@@ -3,7 +3,6 @@
 //! The source is "Driver Discovery on Linux" in `docs/LoaderDriverInterface.md` of the Vulkan loader.
 
 use std::{
-    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
@@ -12,8 +11,8 @@ use serde_json::Value;
 
 use super::{host::DiagnosedHost, problem::ProblemCause};
 
-/// The variables that replace the search. The first one that is set counts.
-const REPLACING_VARIABLES: [&str; 2] = ["VK_DRIVER_FILES", "VK_ICD_FILENAMES"];
+/// The variables that replace the loader's search for drivers. The first one that is set counts.
+pub const REPLACING_VARIABLES: [&str; 2] = ["VK_DRIVER_FILES", "VK_ICD_FILENAMES"];
 /// The variables that keep the loader from loading some of the drivers that it finds.
 const FILTERING_VARIABLES: [&str; 2] = ["VK_LOADER_DRIVERS_SELECT", "VK_LOADER_DRIVERS_DISABLE"];
 
@@ -24,25 +23,14 @@ pub(super) fn restricting_variable(host: &DiagnosedHost) -> Option<&'static str>
 
 #[derive(Debug)]
 pub(super) struct DriverManifest {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// The driver's library, or why the manifest names none.
     library: Result<PathBuf, String>,
 }
 
 impl DriverManifest {
     pub(super) fn all(host: &DiagnosedHost) -> Vec<Self> {
-        let mut paths = BTreeSet::new();
-        for place in searched_places(host) {
-            match fs::read_dir(host.locate(&place)) {
-                Ok(entries) => {
-                    paths.extend(entries.filter_map(|entry| Some(place.join(entry.ok()?.file_name()))));
-                }
-                Err(_) if host.locate(&place).is_file() => paths.extend([place]),
-                Err(_) => {}
-            }
-        }
-        paths.retain(|path| path.extension().is_some_and(|extension| extension == "json"));
-        paths.into_iter().map(|path| Self { library: library_of(host, &path), path }).collect()
+        paths(host).into_iter().map(|path| Self { library: library_of(host, &path), path }).collect()
     }
 
     /// Returns whether the file name of the library, or else of the manifest, contains one of `words`.
@@ -79,6 +67,22 @@ pub(super) enum DriverState {
     /// Desktops often have the 32-bit drivers too, which the loader skips.
     OtherArchitecture,
     Broken(ProblemCause),
+}
+
+/// Returns the manifests in the order of the loader's search.
+pub(super) fn paths(host: &DiagnosedHost) -> Vec<PathBuf> {
+    let mut paths = Vec::new();
+    for place in searched_places(host) {
+        let mut found: Vec<PathBuf> = match fs::read_dir(host.locate(&place)) {
+            Ok(entries) => entries.filter_map(|entry| Some(place.join(entry.ok()?.file_name()))).collect(),
+            Err(_) if host.locate(&place).is_file() => vec![place],
+            Err(_) => continue,
+        };
+        found.retain(|path| path.extension().is_some_and(|extension| extension == "json") && !paths.contains(path));
+        found.sort();
+        paths.extend(found);
+    }
+    paths
 }
 
 /// Returns the manifests and the folders of manifests that the loader reads.

@@ -4,10 +4,12 @@
 //! and the card's device nodes. The diagnosis reports every broken link at once. It leaves a vendor alone once one of
 //! its cards is offered, because schedulers and containers hide the others on purpose.
 
+mod arrival;
 mod host;
 mod manifests;
 mod nodes;
 mod problem;
+mod wsl;
 
 use std::path::Path;
 
@@ -17,6 +19,7 @@ use manifests::{DriverManifest, DriverState};
 use problem::ProblemCause;
 
 pub use host::DiagnosedHost;
+pub use manifests::REPLACING_VARIABLES;
 pub use problem::GpuProblem;
 
 const LOADER: &str = "libvulkan.so.1";
@@ -24,7 +27,7 @@ const LOADER: &str = "libvulkan.so.1";
 const EGL: &str = "libEGL.so.1";
 
 /// What the diagnosis needs to know of an adapter that Vulkan offers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum OfferedAdapter {
     Software,
     /// The vendor is `None` if it is none of the three.
@@ -76,12 +79,23 @@ impl DiagnosedHost {
         let manifests = DriverManifest::all(self);
         let cards = PciCard::all(&self.root);
         let mut problems = Vec::new();
-        let general = |cause| GpuProblem { vendor: None, cause };
+        let general = |cause| GpuProblem { vendor: None, hides_card: false, cause };
         let no_loader = if offered.is_empty() { (self.load_library)(Path::new(LOADER)).err() } else { None };
         let has_loader = no_loader.is_none();
         problems.extend(no_loader.map(|reason| general(ProblemCause::NoLoader { reason })));
 
-        for vendor in CardVendor::ALL {
+        let is_wsl = wsl::is_wsl(self);
+        let has_no_card = offered.iter().all(|adapter| *adapter == OfferedAdapter::Software);
+        if is_wsl && has_no_card {
+            let mut causes = wsl::causes(self, &manifests);
+            if causes.is_empty() && has_loader {
+                causes.push(self.restriction().unwrap_or(ProblemCause::NotOfferedInWsl));
+            }
+            let hides_card = self.locate(wsl::NODE).exists();
+            problems.extend(causes.into_iter().map(|cause| GpuProblem { vendor: None, hides_card, cause }));
+        }
+
+        for vendor in CardVendor::ALL.into_iter().filter(|_| !is_wsl) {
             let cards: Vec<&PciCard> = cards.iter().filter(|card| card.vendor == vendor).collect();
             // Some containers get NVIDIA's nodes, and see no PCI bus.
             let has_node = vendor == CardVendor::Nvidia && self.locate(nodes::NVIDIA_CONTROL).exists();
@@ -93,10 +107,10 @@ impl DiagnosedHost {
             if causes.is_empty() && has_loader {
                 causes.push(self.restriction().unwrap_or(ProblemCause::NotOffered));
             }
-            problems.extend(causes.into_iter().map(|cause| GpuProblem { vendor: Some(vendor), cause }));
+            problems.extend(causes.into_iter().map(|cause| GpuProblem { vendor: Some(vendor), hides_card: true, cause }));
         }
 
-        if offered.iter().all(|adapter| *adapter == OfferedAdapter::Software) {
+        if has_no_card {
             for manifest in &manifests {
                 if let DriverState::Broken(cause) = manifest.try_out(self)
                     && problems.iter().all(|problem| problem.cause != cause)
@@ -105,7 +119,7 @@ impl DiagnosedHost {
                 }
             }
         }
-        if offered.is_empty() && problems.iter().all(|problem| problem.vendor.is_none()) {
+        if offered.is_empty() && !is_wsl && problems.iter().all(|problem| problem.vendor.is_none()) {
             let no_manifest = manifests.is_empty().then_some(ProblemCause::NoManifest);
             problems.extend(self.restriction().or(no_manifest).map(general));
         }

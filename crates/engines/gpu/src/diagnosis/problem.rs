@@ -9,6 +9,8 @@ use crate::cards::CardVendor;
 pub struct GpuProblem {
     /// The vendor of the cards that the problem hides, if the machine has any.
     pub vendor: Option<CardVendor>,
+    /// Whether the machine is known to have a card that the problem hides.
+    pub hides_card: bool,
     pub(super) cause: ProblemCause,
 }
 
@@ -59,6 +61,12 @@ pub(super) enum ProblemCause {
     NoEgl,
     /// Nothing is missing, and the driver still offers no adapter.
     NotOffered,
+    NoWslNode {
+        in_container: bool,
+    },
+    NoDirect3d,
+    NoWslDriver,
+    NotOfferedInWsl,
 }
 
 /// The group whose members may open a device node.
@@ -84,14 +92,14 @@ impl GpuProblem {
             ProblemCause::NoManifest => "no_manifest",
             ProblemCause::Restricted { .. } => "drivers_restricted",
             ProblemCause::BadManifest { .. } => "bad_manifest",
-            ProblemCause::BadLibrary { .. } | ProblemCause::NoEgl => "bad_library",
+            ProblemCause::BadLibrary { .. } | ProblemCause::NoEgl | ProblemCause::NoDirect3d => "bad_library",
             ProblemCause::NoKernelDriver { .. } => "no_kernel_driver",
-            ProblemCause::NoDriver { .. } | ProblemCause::NoNouveauDriver => "no_driver",
-            ProblemCause::NoNode { .. } => "no_device_node",
+            ProblemCause::NoDriver { .. } | ProblemCause::NoNouveauDriver | ProblemCause::NoWslDriver => "no_driver",
+            ProblemCause::NoNode { .. } | ProblemCause::NoWslNode { .. } => "no_device_node",
             ProblemCause::NodeDenied { .. } | ProblemCause::NodeWithheld { .. } => "device_not_permitted",
             ProblemCause::NodeFails { .. } => "device_fails",
             ProblemCause::NoGraphicsCapability => "no_graphics_capability",
-            ProblemCause::NotOffered => "not_offered",
+            ProblemCause::NotOffered | ProblemCause::NotOfferedInWsl => "not_offered",
         }
     }
 
@@ -138,6 +146,12 @@ impl GpuProblem {
                 "libEGL.so.1, which NVIDIA's Vulkan driver needs, does not load".to_owned()
             }
             ProblemCause::NotOffered => format!("{card} has a Vulkan driver, which does not offer it"),
+            ProblemCause::NoWslNode { .. } => "/dev/dxg, through which WSL2 reaches the cards, is missing".to_owned(),
+            ProblemCause::NoDirect3d => "/usr/lib/wsl/lib lacks libd3d12.so, which Windows provides to WSL2".to_owned(),
+            ProblemCause::NoWslDriver => {
+                "this is WSL2, where only Mesa's Vulkan driver dzn reaches a card, and dzn is not installed".to_owned()
+            }
+            ProblemCause::NotOfferedInWsl => "WSL2 has Mesa's Vulkan driver dzn, which offers no card".to_owned(),
         })
     }
 
@@ -196,6 +210,21 @@ impl GpuProblem {
             ProblemCause::NoEgl => "install libegl1, also without a screen".into(),
             ProblemCause::NotOffered => {
                 "update the driver and reboot; `VK_LOADER_DEBUG=all vulkaninfo` tells more, and some cards have no Vulkan".into()
+            }
+            ProblemCause::NoWslNode { in_container: true } => {
+                "start the container with --device /dev/dxg --volume /usr/lib/wsl:/usr/lib/wsl, or run worker.exe on Windows".into()
+            }
+            ProblemCause::NoWslNode { in_container: false } | ProblemCause::NotOfferedInWsl => {
+                "on Windows, update the card's driver, run `wsl --update`, and check that `wsl --list --verbose` says version 2; \
+                 or run worker.exe there"
+                    .into()
+            }
+            ProblemCause::NoDirect3d => {
+                "run `wsl --update` on Windows (a container: --volume /usr/lib/wsl:/usr/lib/wsl), or run worker.exe there".into()
+            }
+            ProblemCause::NoWslDriver => {
+                "run worker.exe on Windows, or install dzn (Arch: vulkan-dzn, Ubuntu: mesa-vulkan-drivers of ppa:kisak/kisak-mesa)"
+                    .into()
             }
         })
     }

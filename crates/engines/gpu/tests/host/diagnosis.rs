@@ -206,3 +206,40 @@ fn a_driver_that_the_user_has_disabled_is_not_loaded() {
     machine.host.load_library = |library| panic!("{} was loaded", library.display());
     machine.finds(LAVAPIPE, &["drivers_restricted"], "VK_LOADER_DRIVERS_DISABLE");
 }
+
+#[test]
+fn wsl2_needs_its_node_direct3d_and_dzn_whatever_the_bus_shows() {
+    let machine = MadeUpMachine::new();
+    machine.file("proc/sys/kernel/osrelease", "5.15.167.4-microsoft-standard-WSL2\n");
+    machine.driver("lvp", "libvulkan_lvp.so").card(1, NVIDIA, None);
+    machine.finds(LAVAPIPE, &["no_device_node", "no_driver"], "/dev/dxg");
+    machine.file("dev/dxg", "").finds(LAVAPIPE, &["bad_library", "no_driver"], "libd3d12.so");
+    machine.file("usr/lib/wsl/lib/libd3d12.so", "");
+    machine.finds(LAVAPIPE, &["no_driver"], "run worker.exe on Windows, or install dzn");
+    machine.driver("dzn", "libvulkan_dzn.so").finds(LAVAPIPE, &["not_offered"], "wsl --update");
+    machine.file("dev/dxg", "13").finds(LAVAPIPE, &["device_not_permitted"], "/dev/dxg");
+    machine.finds(&[OfferedAdapter::Hardware(Some(CardVendor::Amd))], &[], "");
+}
+
+#[test]
+fn a_card_is_expected_while_the_machine_boots_or_its_kernel_driver_is_missing() {
+    let mut machine = MadeUpMachine::new();
+    machine.driver("lvp", "libvulkan_lvp.so").file("proc/uptime", "12.5 20.1\n");
+    assert!(!machine.host.expects_card(LAVAPIPE), "no driver could offer it");
+    machine.driver("radeon", "libvulkan_radeon.so");
+    assert!(machine.host.expects_card(LAVAPIPE));
+    machine.file("proc/uptime", "9000.0 20.1\n").card(1, AMD, Some("vfio-pci")).card(2, NVIDIA, None);
+    assert!(!machine.host.expects_card(LAVAPIPE));
+    machine.card(3, AMD, Some("amdgpu"));
+    assert!(machine.host.expects_card(LAVAPIPE), "its node is missing");
+    let without_node = machine.host.fingerprint();
+    machine.file("dev/tty7", "");
+    assert_eq!(machine.host.fingerprint(), without_node);
+    machine.file("dev/dri/renderD123", "");
+    assert_ne!(machine.host.fingerprint(), without_node);
+    assert!(!machine.host.expects_card(LAVAPIPE) && machine.host.special_manifests().is_empty());
+    machine.card(4, AMD, None);
+    assert!(machine.host.expects_card(&[OfferedAdapter::Hardware(Some(CardVendor::Amd))]));
+    machine.set("KUBERNETES_SERVICE_HOST", "cluster");
+    assert!(!machine.host.expects_card(LAVAPIPE));
+}
