@@ -494,6 +494,10 @@ pub struct RunArgs {
     /// Let the embedded cluster compute only on the CPU, and use no GPU
     #[arg(long)]
     pub no_gpu: bool,
+    /// Let the embedded cluster use only this GPU. `worker gpus` lists the names and indices. May be given
+    /// several times [default: every hardware GPU that no scheduler has left to other jobs]
+    #[arg(long, value_name = "NAME|INDEX", num_args = 0..=1, require_equals = true, default_missing_value = "", conflicts_with = "no_gpu")]
+    pub gpu: Vec<String>,
     #[command(flatten)]
     pub preference: GpuPreferenceArgs,
     /// Defaults to the local coordinator if it has workers, and otherwise to an embedded cluster.
@@ -572,6 +576,10 @@ pub struct Ask {
     /// Let the embedded cluster compute only on the CPU, and use no GPU
     #[arg(long)]
     pub no_gpu: bool,
+    /// Let the embedded cluster use only this GPU. `worker gpus` lists the names and indices. May be given
+    /// several times [default: every hardware GPU that no scheduler has left to other jobs]
+    #[arg(long, value_name = "NAME|INDEX", num_args = 0..=1, require_equals = true, default_missing_value = "", conflicts_with = "no_gpu")]
+    pub gpu: Vec<String>,
     #[command(flatten)]
     pub preference: GpuPreferenceArgs,
     /// Defaults to the local coordinator if it has workers, and otherwise to an embedded cluster.
@@ -857,7 +865,7 @@ pub struct ResultArgs {
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("claim").multiple(true).conflicts_with_all(["value", "trust", "recheck", "sample", "plain", "seed", "data"])
-    .args(["constant", "decimals", "method", "strict", "out", "embedded", "workers", "embedded_liar", "no_gpu"]))]
+    .args(["constant", "decimals", "method", "strict", "out", "embedded", "workers", "embedded_liar", "no_gpu", "gpu"]))]
 #[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]
 pub struct Verify {
     /// A certificate such as results/NAME/certificate.quorate, a report.html, a folder of results, or a file of

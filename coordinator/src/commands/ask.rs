@@ -92,7 +92,12 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
         let job = posed(arguments).checked_job()?;
         GpuUse::for_job(&job.plan, &job.spec.policy, arguments.preference.prefer_gpu)
     };
-    let config = EmbeddedConfig { gpus, gpu_driving: arguments.preference.driving, ..EmbeddedConfig::of(3) };
+    let config = EmbeddedConfig {
+        gpus,
+        gpu_choices: arguments.gpu.clone(),
+        gpu_driving: arguments.preference.driving,
+        ..EmbeddedConfig::of(3)
+    };
     let cluster = interruptible(EmbeddedCluster::start(config)).await?;
     let result = ask_on(&cluster.target(), None, arguments).await;
     cluster.stop().await;

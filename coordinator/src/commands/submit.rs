@@ -96,12 +96,17 @@ pub(super) async fn deliver(
         results_folder::check(&dir)?;
     }
     let has_embedded_flags = arguments.embedded_liar || arguments.no_gpu || arguments.workers.is_some();
+    if !arguments.gpu.is_empty() && !arguments.embedded && arguments.reach.coordinator.is_some() {
+        let reason =
+            "--gpu is for the embedded cluster; leave it out, or ask for that cluster with --embedded";
+        return Err(CommandError::Input(reason.to_owned()));
+    }
     if has_embedded_flags && !arguments.embedded && arguments.reach.coordinator.is_some() {
         let reason = "--embedded-liar, --no-gpu and --workers are for the embedded cluster; leave them out, or ask for \
                       it with --embedded";
         return Err(CommandError::Input(reason.to_owned()));
     }
-    let is_embedded = arguments.embedded || has_embedded_flags;
+    let is_embedded = arguments.embedded || has_embedded_flags || !arguments.gpu.is_empty();
     match Destination::find(&arguments.reach, is_embedded, awaiting.json).await? {
         Destination::Cluster(found) => {
             let (target, client) = *found;
@@ -150,6 +155,7 @@ async fn run_embedded(
     let config = EmbeddedConfig {
         liar: arguments.embedded_liar,
         gpus,
+        gpu_choices: arguments.gpu.clone(),
         gpu_driving: arguments.preference.driving,
         programs,
         cores,

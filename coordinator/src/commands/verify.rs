@@ -144,6 +144,7 @@ fn has_flags_of_claim(arguments: &Verify) -> bool {
         || run.embedded
         || run.workers.is_some()
         || run.embedded_liar
+        || !run.gpu.is_empty()
         || run.no_gpu;
     decimals.is_some() || method.is_some() || *strict || *all || has_cluster
 }

@@ -20,6 +20,8 @@ use transport::task;
 use wire::{domain::Axis, idle_card::IdleCardCause, token::Token};
 use worker::embedded::{CoreSharing, EmbeddedWorkers};
 
+use crate::exit::CommandError;
+
 /// On Linux, a card needs one of these: the nodes of Mesa's drivers, of NVIDIA's, or of WSL.
 const CARD_PATHS: [&str; 4] = ["/dev/dri", "/dev/nvidiactl", "/proc/driver/nvidia", "/dev/dxg"];
 /// These name Vulkan drivers, which may reach a card in another way.
@@ -87,23 +89,56 @@ fn write_token(folder: &Path, token: &str) -> io::Result<OsString> {
     Ok(argument)
 }
 
+/// Returns a command for the executable `worker` beside this one, with the flags that choose and drive the cards.
+fn worker_command(choices: &[String], driving: GpuDrivingArgs) -> io::Result<Command> {
+    let mut command =
+        Command::new(env::current_exe()?.with_file_name(format!("worker{}", env::consts::EXE_SUFFIX)));
+    command.args(["--config", ""]).args(driving.flags());
+    command.args(choices.iter().map(|choice| format!("--gpu={choice}")));
+    Ok(command)
+}
+
+/// Fails if a value of `--gpu` matches no adapter.
+pub(super) async fn check_choices(choices: &[String], driving: GpuDrivingArgs) -> Result<(), CommandError> {
+    if choices.is_empty() {
+        return Ok(());
+    }
+    let check = async {
+        worker_command(choices, driving)?
+            .arg("--check-gpu")
+            .stdin(Stdio::null())
+            .kill_on_drop(true)
+            .output()
+            .await
+    };
+    let output = check.await.map_err(|error| {
+        CommandError::Input(format!("--gpu needs the executable `worker` beside this one ({error})"))
+    })?;
+    if output.status.success() {
+        return Ok(());
+    }
+    // A driver may have printed lines before the worker's error.
+    let messages = String::from_utf8_lossy(&output.stderr);
+    let error = messages.rsplit_once("error: --gpu: ").map_or(&*messages, |(_, error)| error);
+    Err(CommandError::Input(format!("--gpu: {}", error.trim())))
+}
+
 /// Starts `workers` in the executable `worker` beside this one. It exits when its standard input is closed.
 pub(super) fn start_process(
     workers: &EmbeddedWorkers,
     token: &Token,
     gpus: GpuUse,
+    choices: &[String],
     driving: GpuDrivingArgs,
 ) -> io::Result<Child> {
     let at_token = write_token(&workers.dir, &token.to_text())?;
-    let mut command =
-        Command::new(env::current_exe()?.with_file_name(format!("worker{}", env::consts::EXE_SUFFIX)));
-    command.args(["--config", "", "--log", "off,worker::gpus=warn", "--log-format", "json"]);
+    let mut command = worker_command(choices, driving)?;
+    command.args(["--log", "off,worker::gpus=warn", "--log-format", "json"]);
     command.arg("--join").arg(at_token);
     command.arg("--state-dir").arg(&workers.dir);
     command.arg("--copies").arg(workers.honest.to_string());
     command.arg("--embedded").arg(if gpus == GpuUse::WhereFaster { "hardware" } else { "any" });
     command.args((gpus == GpuUse::Preferred).then_some("--prefer-gpu"));
-    command.args(driving.flags());
     command.args(workers.liar.then_some("--embedded-liar"));
     command.args((workers.cores == CoreSharing::InTurns).then_some("--embedded-turns"));
     let mut child = command

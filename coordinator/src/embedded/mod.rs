@@ -57,7 +57,7 @@ pub struct EmbeddedCluster {
 }
 
 /// The configuration of an embedded cluster.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct EmbeddedConfig {
     /// The number of honest workers.
     pub workers: u32,
@@ -65,6 +65,8 @@ pub struct EmbeddedConfig {
     pub liar: bool,
     /// The GPUs that the honest workers share.
     pub gpus: GpuUse,
+    /// The values of `--gpu`. Without any, the workers choose.
+    pub gpu_choices: Vec<String>,
     pub gpu_driving: GpuDrivingArgs,
     /// Whether the workers run the programs of jobs.
     pub programs: bool,
@@ -118,6 +120,7 @@ impl EmbeddedConfig {
             workers,
             liar: false,
             gpus: GpuUse::None,
+            gpu_choices: Vec::new(),
             gpu_driving: GpuDrivingArgs::default(),
             programs: false,
             cores: CoreSharing::Divided,
@@ -132,6 +135,7 @@ impl EmbeddedCluster {
     /// # Errors
     /// Fails if the coordinator or a worker does not start.
     pub async fn start(config: EmbeddedConfig) -> Result<Self, CommandError> {
+        cards::check_choices(&config.gpu_choices, config.gpu_driving).await?;
         let sandboxes = config.programs.then(Sandboxes::next_to_current_exe).transpose();
         let sandboxes = sandboxes.map_err(|error| CommandError::Embedded(error.to_string()))?.map(Arc::new);
         let dir = tempfile::Builder::new().prefix("quorate-").tempdir().map_err(|source| {
@@ -168,7 +172,9 @@ impl EmbeddedCluster {
         let process = match config.gpus {
             GpuUse::None | GpuUse::Closed(_) => None,
             // The executable `worker` need not be installed.
-            gpus => cards::start_process(&workers, &token, gpus, config.gpu_driving).ok(),
+            gpus => {
+                cards::start_process(&workers, &token, gpus, &config.gpu_choices, config.gpu_driving).ok()
+            }
         };
         let stop_workers = stop.child_token();
         let (errors, worker_errors) = mpsc::channel(1);

@@ -86,8 +86,11 @@ pub(crate) struct WorkerJoinArguments {
     #[arg(long, hide = true)]
     pub attached: bool,
     /// Run the --copies workers of an embedded cluster, with these GPUs, until standard input closes
-    #[arg(long, value_name = "GPUS", value_enum, hide = true, conflicts_with = "gpu")]
+    #[arg(long, value_name = "GPUS", value_enum, hide = true)]
     pub embedded: Option<EmbeddedGpuKind>,
+    /// Only check that each --gpu matches an adapter
+    #[arg(long, hide = true, requires = "gpu")]
+    pub check_gpu: bool,
     /// Drive a GPU for the worker at the other end of standard input
     #[arg(long, hide = true)]
     pub card_process: bool,

@@ -1,7 +1,7 @@
 //! Runs the command that the arguments select, by default joining a cluster. Maps errors to the exit codes in
 //! `cli::exit`.
 
-use std::{num::NonZeroUsize, process::ExitCode, sync::Arc, time::Duration};
+use std::{num::NonZeroUsize, path::Path, process::ExitCode, sync::Arc, time::Duration};
 
 use cli::{
     ExecutableInfo, IncompleteTlsArgs, Signal,
@@ -41,11 +41,12 @@ use crate::{
     arguments::{WorkerArguments, WorkerCommand, WorkerComputeArguments, WorkerJoinArguments},
     bench,
     gpus::{
-        self,
+        self, census,
         failure::CardFailure,
-        listing::{AdapterListing, ListedAdapter},
+        finder::CardFinder,
+        listing::AdapterListing,
+        numbers::CardNumbers,
         pool::{Admission, GpuPool},
-        single_use,
         slot::GpuOptions,
     },
     rates::measure::MeasureError,
@@ -163,15 +164,24 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
                 .map_err(WorkerExitError::Runtime)?;
             Ok(ExitCode::SUCCESS)
         }
+        None if arguments.join.check_gpu => {
+            let computing = &arguments.join.computing;
+            census::list(&gpu_choices(&computing.gpu), computing.preference.driving).chosen?;
+            Ok(ExitCode::SUCCESS)
+        }
         None => return join(arguments.join),
     };
     gpus::process::wait_for_dropped();
     ended
 }
 
+fn gpu_choices(values: &[String]) -> Vec<GpuChoice> {
+    values.iter().map(|text| text.parse().unwrap_or_else(|never| match never {})).collect()
+}
+
 fn compute_alone(arguments: &WorkerComputeArguments) -> Result<ExitCode, WorkerExitError> {
     let Some(choice) = &arguments.gpu else { return Ok(alone::run(&arguments.alone, None)?) };
-    let listing = single_use::list(std::slice::from_ref(choice), arguments.driving)?;
+    let listing = census::list(std::slice::from_ref(choice), arguments.driving);
     let options =
         GpuOptions { driving: arguments.driving, threads: arguments.alone.threads, ..GpuOptions::default() };
     let adapter = listing.chosen_with_warnings()?.into_iter().next();
@@ -221,35 +231,34 @@ async fn run_copies(
     Ok(())
 }
 
-enum RequestedAdapters {
-    Listed(Vec<ListedAdapter>),
-    /// A driver has failed while it listed its adapters.
-    Unlisted(CardFailure),
-}
-
-/// Fails if a choice matches no adapter. Without choices, no driver is loaded.
-fn adapters(choices: &[GpuChoice], driving: GpuDrivingArgs) -> Result<RequestedAdapters, CardFailure> {
-    if choices.is_empty() {
-        return Ok(RequestedAdapters::Listed(Vec::new()));
+/// Fails if a choice matches no adapter, unless the worker `can_wait` and its card may still come.
+fn list_adapters(
+    choices: &[GpuChoice],
+    driving: GpuDrivingArgs,
+    can_wait: bool,
+) -> Result<AdapterListing, CardFailure> {
+    let listing = census::list(choices, driving);
+    listing.warn();
+    if let Err(error) = &listing.chosen {
+        if !(can_wait && census::expects_card(&listing, driving)) {
+            return Err(error.clone());
+        }
+        tracing::warn!(%error, "a GPU cannot be listed yet; the worker keeps trying, and computes without it");
     }
-    match single_use::list(choices, driving) {
-        Ok(listing) => listing.chosen_with_warnings().map(RequestedAdapters::Listed),
-        Err(error) => Ok(RequestedAdapters::Unlisted(error)),
-    }
+    Ok(listing)
 }
 
 /// Opens the cards of a worker that has not yet joined.
 fn open_gpus(
-    adapters: RequestedAdapters,
+    listing: Option<AdapterListing>,
     choices: Vec<GpuChoice>,
     options: GpuOptions,
+    state_dir: &Path,
 ) -> Result<Arc<GpuPool>, WorkerExitError> {
     let gpus = Arc::new(GpuPool::new(options));
-    match adapters {
-        RequestedAdapters::Listed(adapters) => gpus.open(adapters, Admission::AtOnce),
-        RequestedAdapters::Unlisted(error) => {
-            Arc::clone(&gpus).open_once_listed(&error, choices, AdapterListing::chosen_with_warnings);
-        }
+    if let Some(listing) = listing {
+        let numbers = CardNumbers::in_directory(state_dir);
+        CardFinder::new(Arc::clone(&gpus), choices, numbers).start(listing, Admission::AtOnce);
     }
     let needs_gpu = matches!(options.drill, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
     if needs_gpu && gpus.in_service().is_empty() {
@@ -285,12 +294,14 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     if arguments.computing.programs {
         system::UnixFeature::Programs.require().map_err(NoSandbox::from)?;
     }
-    let parse = |text: &String| text.parse().unwrap_or_else(|never| match never {});
-    let choices: Vec<GpuChoice> = arguments.computing.gpu.iter().map(parse).collect();
+    let choices = gpu_choices(&arguments.computing.gpu);
     let driving = arguments.computing.preference.driving;
-    let adapters = adapters(&choices, driving)?;
-    let token = arguments.join.as_deref().map(secret::read).transpose()?;
     let state_dir = arguments.state_dir.unwrap_or_else(|| paths::state("worker"));
+    let can_join =
+        || arguments.join.is_some() || KnownCoordinators::in_directory(&state_dir).last().is_some();
+    let lists_now = !choices.is_empty() && arguments.embedded.is_none();
+    let listing = lists_now.then(|| list_adapters(&choices, driving, can_join())).transpose()?;
+    let token = arguments.join.as_deref().map(secret::read).transpose()?;
     let coordinator = match &token {
         Some(text) => {
             let token = Token::from_text(text)?;
@@ -316,12 +327,12 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
             sandboxes: None,
         };
         let runtime = start_runtime()?;
-        let code = runtime.block_on(shared_cards::run(&workers, kind, prefers_cards, options));
+        let code = runtime.block_on(shared_cards::run(&workers, kind, choices, prefers_cards, options));
         // A card may still be opening.
         runtime.shutdown_background();
         return Ok(code.into());
     }
-    let gpus = open_gpus(adapters, choices, options)?;
+    let gpus = open_gpus(listing, choices, options, &state_dir)?;
     let sandboxes = arguments.computing.programs.then(Sandboxes::next_to_current_exe).transpose()?;
     let sandboxes = sandboxes.map(|sandboxes| {
         Arc::new(

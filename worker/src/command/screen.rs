@@ -32,7 +32,7 @@ use wire::{
 
 use crate::{
     arguments::WorkerScreenArguments,
-    gpus::{failure::CardFailure, listing::AdapterListing, single_use},
+    gpus::{census, failure::CardFailure, listing::AdapterListing, single_use},
 };
 
 /// A screening of cores that is no longer than this is a health check.
@@ -165,31 +165,34 @@ fn choose_cards(
     let (sender, listed) = mpsc::sync_channel(1);
     let wanted = choices.to_vec();
     thread::Builder::new()
-        .spawn(move || drop(sender.send(single_use::list(&wanted, GpuDrivingArgs::default()))))?;
-    let listed =
-        listed.recv_timeout(wait).map_err(|_| "the drivers did not list their adapters in time".to_owned());
-    let AdapterListing { all, problems, chosen: matching } =
-        match listed.and_then(|listed| listed.map_err(|failure| failure.message)) {
-            Ok(listing) => listing,
-            Err(reason) => {
-                chosen.add_unreachable(0, reason);
-                return Ok(chosen);
-            }
-        };
+        .spawn(move || drop(sender.send(census::list(&wanted, GpuDrivingArgs::default()))))?;
+    let Ok(AdapterListing { all, problems, chosen: matching, .. }) = listed.recv_timeout(wait) else {
+        chosen.add_unreachable(0, "the drivers did not list their adapters in time".to_owned());
+        return Ok(chosen);
+    };
     let mut adapters = if all.is_empty() { Vec::new() } else { matching.map_err(WorkerScreenError::Gpu)? };
     adapters.truncate(CARDS_MAX - 1);
-    for other in all.iter().filter(|other| adapters.iter().all(|adapter| adapter.index != other.index)) {
-        chosen.leave_out(&format!("{} ({})", other.identity.unit, other.name), "--gpu chose others");
+    for other in
+        all.iter().filter(|other| adapters.iter().all(|adapter| adapter.identity.unit != other.identity.unit))
+    {
+        chosen.leave_out(
+            &format!("{} ({})", other.identity.unit, other.name),
+            other.withheld.as_deref().unwrap_or("--gpu chose others"),
+        );
     }
-    let driverless: Vec<_> = problems.iter().filter(|problem| problem.vendor.is_some()).collect();
+    let driverless: Vec<_> = problems.iter().filter(|problem| problem.hides_card).collect();
     for card in &driverless {
         chosen.leave_out("a card without a driver", &card.message);
     }
     // A software adapter does not stand in for a card whose driver is missing.
     let wants_cards = choices.contains(&GpuChoice::Best) || choices.contains(&GpuChoice::Slurm);
     let wants_hardware = all.is_empty() || (wants_cards && !all.iter().any(|adapter| adapter.is_hardware));
-    match driverless.first() {
-        Some(card) if wants_hardware => chosen.add_unreachable(all.len(), card.message.clone()),
+    let failed_driver = problems.iter().find(|problem| problem.is_failed_driver());
+    let next_index = all.last().map_or(0, |adapter| adapter.index + 1);
+    match failed_driver.or(driverless.first().copied()) {
+        Some(card) if wants_hardware || (wants_cards && failed_driver.is_some()) => {
+            chosen.add_unreachable(next_index, card.message.clone());
+        }
         None if all.is_empty() => {
             let unexplained = || GpuError::NoAdapter(Vec::new()).to_string();
             chosen.add_unreachable(

@@ -16,9 +16,10 @@ use worker::{
 use crate::{
     arguments::EmbeddedGpuKind,
     gpus::{
-        listing::AdapterListing,
+        census,
+        finder::CardFinder,
+        numbers::CardNumbers,
         pool::{Admission, GpuPool},
-        single_use,
         slot::GpuOptions,
     },
 };
@@ -30,6 +31,7 @@ const OPEN_AFTER: Duration = Duration::from_secs(1);
 pub(crate) async fn run(
     workers: &EmbeddedWorkers,
     kind: EmbeddedGpuKind,
+    choices: Vec<GpuChoice>,
     prefers_cards: bool,
     options: GpuOptions,
 ) -> u8 {
@@ -44,7 +46,7 @@ pub(crate) async fn run(
     });
     let pool = Arc::new(GpuPool::new(options));
     let opens_late = kind == EmbeddedGpuKind::Hardware;
-    let opening = task::spawn(open_cards(Arc::clone(&pool), kind, options));
+    let opening = task::spawn(open_cards(Arc::clone(&pool), kind, choices, options));
     if !opens_late && stop.run_until_cancelled(opening).await.is_none() {
         return DONE;
     }
@@ -54,21 +56,22 @@ pub(crate) async fn run(
     if ended.iter().all(Result::is_ok) { DONE } else { BROKEN }
 }
 
-async fn open_cards(pool: Arc<GpuPool>, kind: EmbeddedGpuKind, options: GpuOptions) {
+async fn open_cards(pool: Arc<GpuPool>, kind: EmbeddedGpuKind, choices: Vec<GpuChoice>, options: GpuOptions) {
     if kind == EmbeddedGpuKind::Hardware {
         tokio::time::sleep(OPEN_AFTER).await;
     }
-    let choose = move |listing: AdapterListing| {
-        let mut adapters = listing.chosen.unwrap_or_default();
-        adapters.retain(|adapter| adapter.is_hardware || kind == EmbeddedGpuKind::Any);
-        adapters
-    };
     let admission = if kind == EmbeddedGpuKind::Any { Admission::AtOnce } else { Admission::AtFirstUse };
-    let open = move || match single_use::list(&[GpuChoice::Best], options.driving) {
-        Ok(listing) => pool.open(choose(listing), admission),
-        Err(error) => {
-            pool.open_once_listed(&error, vec![GpuChoice::Best], move |listing| Ok(choose(listing)));
+    let takes_software =
+        kind == EmbeddedGpuKind::Any || choices.iter().any(|choice| *choice != GpuChoice::Best);
+    let choices = if choices.is_empty() { vec![GpuChoice::Best] } else { choices };
+    let open = move || {
+        let listing = census::list(&choices, options.driving);
+        listing.warn_of_failed_drivers();
+        if kind == EmbeddedGpuKind::Any {
+            listing.warn_of_withheld();
         }
+        let finder = CardFinder::new(pool, choices, CardNumbers::default());
+        if takes_software { finder } else { finder.without_software() }.start(listing, admission);
     };
     // After a panic, the workers go on without cards.
     let _ = task::spawn_blocking(open).await;

@@ -11,10 +11,10 @@ use crate::{
     arguments::ListGpus,
     bench::report::format_si,
     gpus::{
+        census,
         failure::CardFailure,
         listing::{AdapterListing, ListedAdapter, ListedProblem},
         protocol::{CardReply, CardRequest},
-        single_use,
         slot::{AdmittedKernels, GpuOptions, GpuSlot},
     },
     rates::{kernels::DIGIT_EXTRACTION, measure::MeasureError},
@@ -35,31 +35,58 @@ struct FamilyFinding {
 
 pub(crate) fn list_gpus(arguments: &ListGpus) -> Result<ExitCode, MeasureError> {
     let options = GpuOptions { driving: arguments.driving, ..GpuOptions::default() };
-    let AdapterListing { all, problems, chosen } = single_use::list(&[GpuChoice::Best], options.driving)?;
+    let AdapterListing { all, problems, chosen, .. } = census::list(&[GpuChoice::Best], options.driving);
     let mut listed = Vec::new();
-    for adapter in &all {
-        let slot = GpuSlot::new(adapter.clone(), options, watch::Sender::default());
-        let findings = KernelFamily::ALL.into_iter().map(|family| examine(&slot, family));
-        if arguments.json {
-            listed.push(adapter_json(adapter, &findings.collect::<Vec<_>>()));
-        } else {
-            print_adapter(adapter);
-            findings.for_each(|finding| print_finding(&finding));
+    for card in &all {
+        if !arguments.json {
+            println!("{}  {} ({})", card.index, card.name, card.kind);
         }
+        let mut json = survey(card, options, arguments.json);
+        let mut reserves = Vec::new();
+        for reserve in &card.reserves {
+            if !arguments.json {
+                println!(
+                    "   reserve   the same card with another driver, which --gpu={} chooses",
+                    reserve.index
+                );
+            }
+            reserves.push(survey(reserve, options, arguments.json));
+        }
+        json["reserves"] = reserves.into();
+        listed.push(json);
     }
     if arguments.json {
         let problems: Vec<Value> = problems.iter().map(problem_json).collect();
         println!("{}", json!({ "after": LISTED_AFTER, "adapters": listed, "problems": problems }));
     }
-    // Without any adapter, this error names the problems.
-    chosen?;
-    if !arguments.json {
+    // Without any adapter, the error names the problems, or the first driver that has failed.
+    if !arguments.json && (!all.is_empty() || problems.iter().any(ListedProblem::is_failed_driver)) {
         for problem in &problems {
             println!("problem: {}", problem.finding);
             println!("   remedy    {}", problem.remedy);
         }
     }
+    if all.is_empty() {
+        chosen?;
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Tests one adapter, unless its card belongs to other jobs. Prints each finding as it is made, unless `is_quiet`.
+fn survey(adapter: &ListedAdapter, options: GpuOptions, is_quiet: bool) -> Value {
+    if !is_quiet {
+        print_adapter(adapter);
+    }
+    let slot = GpuSlot::new(adapter.clone(), options, watch::Sender::default());
+    let mut findings = Vec::new();
+    for family in KernelFamily::ALL.into_iter().filter(|_| adapter.withheld.is_none()) {
+        let finding = examine(&slot, family);
+        if !is_quiet {
+            print_finding(&finding);
+        }
+        findings.push(finding);
+    }
+    adapter_json(adapter, &findings)
 }
 
 fn examine(slot: &Arc<GpuSlot>, family: KernelFamily) -> FamilyFinding {
@@ -96,11 +123,13 @@ fn terms_per_s(kernels: &AdmittedKernels) -> Result<f64, CardFailure> {
 }
 
 fn print_adapter(adapter: &ListedAdapter) {
-    println!("{}  {} ({})", adapter.index, adapter.name, adapter.kind);
     println!("   driver    {}", adapter.driver);
     println!("   kernels   {}", variants(adapter).join(", "));
     for (name, value) in &adapter.limits {
         println!("   {name} {value}");
+    }
+    if let Some(reason) = &adapter.withheld {
+        println!("   not tested, and left to other jobs: {reason}");
     }
 }
 
@@ -132,9 +161,10 @@ fn adapter_json(adapter: &ListedAdapter, findings: &[FamilyFinding]) -> Value {
         "type": adapter.kind,
         "driver": adapter.driver,
         "variants": variants(adapter),
-        "chosen_variant": findings[0].passed.map(|variant| variant.to_string()),
+        "chosen_variant": findings.first().and_then(|finding| finding.passed).map(|variant| variant.to_string()),
         "limits": limits,
-        "digit_extraction_terms_per_s": findings[0].terms_per_s,
+        "digit_extraction_terms_per_s": findings.first().and_then(|finding| finding.terms_per_s),
+        "withheld": adapter.withheld,
         "families": findings.iter().map(finding_json).collect::<Vec<_>>(),
         "error": unused.find_map(|finding| finding.failures.first()).map(|(_, failure)| &failure.message),
     })

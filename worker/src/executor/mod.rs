@@ -342,7 +342,7 @@ impl Executor {
             None => WorkRoute::LeasedForCores,
             Some(_) => WorkRoute::CoresSooner,
         };
-        self.has_cards.then(|| self.placer.meter.enter(route()))
+        (self.has_cards || !self.gpus.cards().is_empty()).then(|| self.placer.meter.enter(route()))
     }
 
     /// Drops the caches whose memory is needed elsewhere.

@@ -46,7 +46,7 @@ pub trait Gpus: fmt::Debug + Send + Sync {
         self.in_service().into_iter().map(introduction).collect()
     }
 
-    /// Describes all cards that the worker was started with, also those out of service.
+    /// Describes all cards that the worker has found, also those out of service.
     fn cards(&self) -> Vec<UnitIdentity>;
 
     /// Returns whether the first attempt to list and open the cards is still to end.

@@ -312,7 +312,8 @@ fn first_adapters(places: &[CardPlace]) -> Vec<usize> {
     let mut firsts: Vec<usize> = Vec::new();
     for (index, place) in places.iter().enumerate() {
         let fits = |first: &usize| {
-            let mut same_card = places.iter().zip(&firsts).filter(|(_, card)| *card == first).map(|(known, _)| known);
+            let mut same_card =
+                places.iter().zip(&firsts).filter(|(_, card)| *card == first).map(|(known, _)| known);
             let is_elsewhere = |known: &CardPlace| {
                 !known.bus_address.is_empty() && !place.bus_address.is_empty() && !known.is(place)
             };
@@ -406,7 +407,8 @@ fn selected_indices(choice: &GpuChoice, all: &[Candidate]) -> Result<Vec<usize>,
         GpuChoice::Name(part) => all[*index].name.to_lowercase().contains(&part.to_lowercase()),
         GpuChoice::Slurm => false,
     };
-    let is_preferred = |index: &usize| is_free(index) && (*choice != GpuChoice::Best || all[*index].is_hardware);
+    let is_preferred =
+        |index: &usize| is_free(index) && (*choice != GpuChoice::Best || all[*index].is_hardware);
     let mut selected: Vec<usize> = (0..all.len()).filter(matches).collect();
     if selected.iter().any(is_preferred) {
         selected.retain(is_preferred);

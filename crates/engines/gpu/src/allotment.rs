@@ -1,6 +1,6 @@
 //! Finds out which cards a scheduler has given to this process, so that it leaves those of other jobs alone.
 //!
-//! Schedulers name a job's cards in variables of CUDA, ROCm and Level Zero, which no Vulkan driver reads. Their numbers
+//! Schedulers name a job's cards in the variables of the makers' own runtimes, which no Vulkan driver reads. Their numbers
 //! count the cards that the process can reach, and schedulers count in the order of the bus.
 
 use crate::{
@@ -51,19 +51,24 @@ fn hiding_variable(
     let vendor = card.vendor?;
     let own = VISIBILITY_VARIABLES.iter().filter(|(named, _)| *named == vendor);
     // Some schedulers set one variable, whoever has made the cards.
-    let borrowed =
-        VISIBILITY_VARIABLES.iter().filter(|(named, _)| offered.iter().all(|card| card.vendor != Some(*named)));
+    let borrowed = VISIBILITY_VARIABLES
+        .iter()
+        .filter(|(named, _)| offered.iter().all(|card| card.vendor != Some(*named)));
     let (name, value) = own.chain(borrowed).find_map(|(_, name)| Some((name, variable(name)?)))?;
-    let mut counted: Vec<&SchedulableCard> = offered.iter().filter(|card| card.vendor == Some(vendor)).collect();
+    let mut counted: Vec<&SchedulableCard> =
+        offered.iter().filter(|card| card.vendor == Some(vendor)).collect();
     counted.sort_by_key(|card| (card.rank, &card.bus_address));
     let has_order = counted.len() == 1 || counted.iter().all(|card| !card.bus_address.is_empty());
     // As in CUDA, the list ends at the first entry that names no card.
     let named: Vec<usize> = value.split(',').map_while(|entry| named_card(entry.trim(), &counted)).collect();
-    let is_sure = has_order || value.starts_with("GPU-") || counted.iter().all(|card| named.contains(&card.index));
+    let is_sure =
+        has_order || value.starts_with("GPU-") || counted.iter().all(|card| named.contains(&card.index));
     match (is_sure, named.contains(&card.index)) {
         (true, true) => None,
         (true, false) => Some(format!("{name} is {value:?}, which does not name it")),
-        (false, _) => Some(format!("{name} is {value:?}, and the driver does not tell the order of the cards")),
+        (false, _) => {
+            Some(format!("{name} is {value:?}, and the driver does not tell the order of the cards"))
+        }
     }
 }
 

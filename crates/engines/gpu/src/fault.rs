@@ -15,10 +15,7 @@ pub enum GpuError {
     Slurm(#[from] SlurmCardsError),
     /// The machine has cards, and a scheduler has given none of them to this process.
     #[error("{device} is left to other jobs: {reason}; to take it nevertheless, give --gpu=INDEX")]
-    Withheld {
-        device: String,
-        reason: String,
-    },
+    Withheld { device: String, reason: String },
     /// No adapter has the requested name or index.
     #[error("no GPU adapter is `{wanted}`; known are {known}")]
     NoSuchAdapter {

@@ -98,7 +98,9 @@ fn by_bus_order(
         on_the_bus.iter().filter(|card| card.vendor == vendor).map(adapter_of).collect::<Option<_>>()?;
     // A container may see no bus.
     if in_order.is_empty() {
-        in_order.extend(offered.iter().filter(|card| card.vendor == Some(vendor) && !card.bus_address.is_empty()));
+        in_order.extend(
+            offered.iter().filter(|card| card.vendor == Some(vendor) && !card.bus_address.is_empty()),
+        );
         in_order.sort_by_key(|card| &card.bus_address);
     }
     if in_order.len() != offered.len() {

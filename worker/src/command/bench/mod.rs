@@ -24,6 +24,7 @@ use self::report::{EngineRates, KernelRates};
 use crate::{
     arguments::WorkerBenchArguments,
     gpus::{
+        census,
         failure::{CardFailure, FailureCause},
         listing::ListedAdapter,
         protocol::{CardReply, CardRequest},
@@ -115,12 +116,16 @@ fn measure_card(
 /// Returns the adapters to measure. Having none is an error only if a GPU was named, because the CPU can
 /// still be measured.
 fn select_adapters(choices: &[GpuChoice]) -> Result<Vec<ListedAdapter>, CardFailure> {
-    if choices.is_empty() {
-        return Ok(single_use::list(&[GpuChoice::Best], GpuDrivingArgs::default())?
-            .chosen
-            .unwrap_or_default());
+    let listing = census::list(
+        if choices.is_empty() { &[GpuChoice::Best] } else { choices },
+        GpuDrivingArgs::default(),
+    );
+    listing.warn_of_failed_drivers();
+    listing.warn_of_withheld();
+    if choices.is_empty() && listing.failure.is_none() {
+        return Ok(listing.chosen.unwrap_or_default());
     }
-    single_use::list(choices, GpuDrivingArgs::default())?.chosen
+    listing.chosen
 }
 
 impl From<CardFailure> for MeasureError {

@@ -1,14 +1,13 @@
-//! Opens a worker's cards side by side, and runs work on the one that the caller names.
+//! Holds a worker's cards, and runs work on the one that the caller names.
 
 use std::{
+    collections::BTreeMap,
     io,
     ops::Range,
     sync::{
-        Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError,
+        Arc, Condvar, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
-    thread,
-    time::Duration,
 };
 
 use arithmetic::{
@@ -17,14 +16,13 @@ use arithmetic::{
     residues::{HypergeometricSeries, Modulus, RangeResidues},
 };
 use evaluator::scan::ScanProgress;
-use gpu::{GpuChoice, KernelFamily, Variant, screening::CardScreeningOptions};
+use gpu::{KernelFamily, Variant, screening::CardScreeningOptions};
 use job::{drill::MachineFault, outcome::Outcome, task::Task};
 use screening::{UnitTester, UnitTrouble};
 use tokio::sync::watch;
-use tracing::{info, warn};
+use tracing::warn;
 use wire::{
     domain::Engine,
-    limits::CARDS_MAX,
     unit::{Unit, UnitIdentity},
 };
 use worker::machine::gpus::{Gpus, ServingCard};
@@ -32,11 +30,11 @@ use worker::machine::gpus::{Gpus, ServingCard};
 use super::{
     decimals::{DECIMALS, RemoteLongCard},
     failure::{CardFailure, CardWork},
-    listing::{AdapterListing, ListedAdapter},
+    listing::ListedAdapter,
     process::CardChannel,
     protocol::{CardReply, CardRequest},
     single_use,
-    slot::{FIRST_REOPEN_DELAY, GpuOptions, GpuSlot, REOPEN_DELAY_MAX},
+    slot::{GpuOptions, GpuSlot},
 };
 
 /// The share of a card's memory that a screening tests. The rest is left to the jobs beside it.
@@ -44,8 +42,7 @@ const SCREENED_MEMORY_PERCENT: u8 = 25;
 
 #[derive(Debug, Default)]
 pub(crate) struct GpuPool {
-    /// Unset until the adapters are listed.
-    slots: OnceLock<Vec<Arc<GpuSlot>>>,
+    slots: Mutex<BTreeMap<Unit, Arc<GpuSlot>>>,
     options: GpuOptions,
     /// Whether the first attempt to open the cards has ended.
     has_opened: AtomicBool,
@@ -72,54 +69,48 @@ impl GpuPool {
         Self { options, ..Self::default() }
     }
 
-    /// Opens one adapter.
+    /// Opens one card, with the first of its drivers that can.
     pub(crate) fn of_one(adapter: ListedAdapter, options: GpuOptions) -> Result<Self, CardFailure> {
         let pool = Self::new(options);
-        let slot = GpuSlot::new(adapter, options, pool.changes.clone());
-        slot.open(&[])?;
-        Ok(Self { slots: vec![slot].into(), ..pool })
+        let unit = adapter.identity.unit;
+        let mut opened = Ok(());
+        for driver in adapter.into_drivers(unit) {
+            if let Err(error) = opened {
+                warn!(%error, next = driver.device_name, "a GPU fails with one driver, and is tried with another");
+            }
+            opened = pool.insert(driver).open(&[]).map(drop);
+            if opened.is_ok() {
+                break;
+            }
+        }
+        opened.map(|()| pool)
     }
 
-    /// Opens `adapters`, each on its own thread. One that fails is tried again later. Call it once.
-    pub(crate) fn open(&self, adapters: Vec<ListedAdapter>, admission: Admission) {
-        if adapters.len() > CARDS_MAX {
-            warn!("a worker uses at most {CARDS_MAX} GPUs; start another one for the rest, with --gpu=INDEX");
-        }
-        let new_slot = |adapter| GpuSlot::new(adapter, self.options, self.changes.clone());
-        let slots = self.slots.get_or_init(|| adapters.into_iter().take(CARDS_MAX).map(new_slot).collect());
-        self.wait_while_released();
-        thread::scope(|scope| {
-            for slot in slots {
-                scope.spawn(move || open_card(slot, admission));
-            }
-        });
+    /// Notes that the first attempt to open the cards has ended.
+    pub(super) fn note_opened(&self) {
         self.has_opened.store(true, Ordering::Release);
     }
 
-    /// For a driver that has failed while it listed its adapters. Tries that again until it works, and then opens the
-    /// adapters that `choose` returns.
-    pub(crate) fn open_once_listed(
-        self: Arc<Self>,
-        error: &CardFailure,
-        choices: Vec<GpuChoice>,
-        choose: impl Fn(AdapterListing) -> Result<Vec<ListedAdapter>, CardFailure> + Send + 'static,
-    ) {
-        warn!(%error, "the GPUs cannot be listed yet; the worker keeps trying, and computes on the CPU");
-        thread::spawn(move || {
-            let mut delay = FIRST_REOPEN_DELAY;
-            let listing = loop {
-                thread::sleep(delay);
-                self.wait_while_released();
-                match single_use::list(&choices, self.options.driving) {
-                    Ok(listing) => break listing,
-                    Err(_) => delay = REOPEN_DELAY_MAX.min(2 * delay),
-                }
-            };
-            match choose(listing) {
-                Ok(adapters) => self.open(adapters, Admission::AtFirstUse),
-                Err(error) => warn!(%error, "the worker goes on without GPUs"),
-            }
-        });
+    pub(super) fn options(&self) -> &GpuOptions {
+        &self.options
+    }
+
+    /// Adds a slot that is still to be opened. It replaces the one with the same unit.
+    pub(super) fn insert(&self, adapter: ListedAdapter) -> Arc<GpuSlot> {
+        let unit = adapter.identity.unit;
+        let slot = GpuSlot::new(adapter, self.options, self.changes.clone());
+        let is_released = self.released();
+        if *is_released {
+            slot.release();
+        }
+        let replaced = self.slots_by_unit().insert(unit, Arc::clone(&slot));
+        replaced.inspect(|replaced| replaced.dismiss());
+        slot
+    }
+
+    pub(super) fn remove(&self, card: Unit) {
+        let removed = self.slots_by_unit().remove(&card);
+        removed.inspect(|removed| removed.dismiss());
     }
 
     fn released(&self) -> MutexGuard<'_, bool> {
@@ -127,16 +118,20 @@ impl GpuPool {
     }
 
     /// Call it before loading a driver, which may wake a card.
-    fn wait_while_released(&self) {
+    pub(super) fn wait_while_released(&self) {
         drop(self.reclaimed.wait_while(self.released(), |is_released| *is_released));
     }
 
-    fn slots(&self) -> impl Iterator<Item = &Arc<GpuSlot>> {
-        self.slots.get().into_iter().flatten()
+    fn slots_by_unit(&self) -> MutexGuard<'_, BTreeMap<Unit, Arc<GpuSlot>>> {
+        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn slot(&self, card: Unit) -> Option<&Arc<GpuSlot>> {
-        self.slots().find(|slot| slot.adapter.identity.unit == card)
+    fn slots(&self) -> impl Iterator<Item = Arc<GpuSlot>> {
+        self.slots_by_unit().clone().into_values()
+    }
+
+    fn slot(&self, card: Unit) -> Option<Arc<GpuSlot>> {
+        self.slots_by_unit().get(&card).cloned()
     }
 
     /// A drill may destroy the first device that gets work.
@@ -211,26 +206,6 @@ impl GpuPool {
     }
 }
 
-fn open_card(slot: &Arc<GpuSlot>, admission: Admission) {
-    let adapter = &slot.adapter;
-    let at_once: &[KernelFamily] = match admission {
-        Admission::AtOnce if adapter.is_hardware => &KernelFamily::ALL,
-        // A software adapter compiles slowly, and gets the other work only on demand.
-        Admission::AtOnce => &[KernelFamily::HexDigits, KernelFamily::Ranges],
-        Admission::AtFirstUse => &[],
-    };
-    match slot.open(at_once) {
-        Ok(kernels) => info!(
-            device = adapter.device_name, driver = adapter.driver, %kernels,
-            "a GPU is in service: its known-answer tests passed"
-        ),
-        Err(error) if slot.reopen_later(&error, Duration::ZERO).is_some() => {
-            warn!(%error, "a GPU is not taken into service yet; the worker keeps trying, and computes on the CPU");
-        }
-        Err(error) => warn!(%error, "a GPU is not taken into service; its tasks are computed on the CPU"),
-    }
-}
-
 impl Gpus for GpuPool {
     fn in_service(&self) -> Vec<ServingCard> {
         self.slots().filter_map(|slot| slot.serving()).collect()
@@ -283,7 +258,7 @@ impl Gpus for GpuPool {
 
     fn long_card(&self, card: Unit) -> Option<Box<dyn LongCard>> {
         let (channel, variant) = self.channel_for(card, KernelFamily::LongIntegers, &DECIMALS)?;
-        Some(Box::new(RemoteLongCard::new(Arc::clone(self.slot(card)?), channel, variant)))
+        Some(Box::new(RemoteLongCard::new(self.slot(card)?, channel, variant)))
     }
 
     fn prepare(&self, card: Unit, task: &Task) {

@@ -17,6 +17,7 @@ use system::child::{ChildLink, own_command, spawn_linked, was_killed};
 use worker::card_processes::EnlistedProcess;
 
 use super::{
+    drivers::DriverSet,
     failure::{CardFailure, CardWork, FailureCause, UnfinishedWork},
     protocol::{
         CardMessage, CardNotice, CardReply, CardRequest, MAIN_CHANNEL, PULSE_INTERVAL, read_message,
@@ -86,15 +87,29 @@ impl CardProcess {
         settings: GpuDrivingArgs,
         on_failure: FailureHandler,
     ) -> Result<Arc<Self>, CardFailure> {
-        Self::spawn(device, settings, on_failure).map_err(|error| CardFailure {
+        Self::start_with(&DriverSet::sound(), device, settings, on_failure)
+    }
+
+    pub(super) fn start_with(
+        drivers: &DriverSet,
+        device: &str,
+        settings: GpuDrivingArgs,
+        on_failure: FailureHandler,
+    ) -> Result<Arc<Self>, CardFailure> {
+        Self::spawn(drivers, device, settings, on_failure).map_err(|error| CardFailure {
             cause: FailureCause::Unavailable,
             message: format!("the process for {device} does not start: {error}"),
         })
     }
 
-    fn spawn(device: &str, settings: GpuDrivingArgs, on_failure: FailureHandler) -> io::Result<Arc<Self>> {
+    fn spawn(
+        drivers: &DriverSet,
+        device: &str,
+        settings: GpuDrivingArgs,
+        on_failure: FailureHandler,
+    ) -> io::Result<Arc<Self>> {
         let silence_max = settings.gpu_timeout + 2 * PULSE_INTERVAL;
-        let (mut child, link) = spawn_linked(command(settings)?, silence_max)?;
+        let (mut child, link) = spawn_linked(command(drivers, settings)?, silence_max)?;
         system::priority::mark_computing_child(&child);
         let enlisted = EnlistedProcess::new(child.id());
         let process = Arc::new(Self {
@@ -269,9 +284,10 @@ impl Drop for CardProcess {
     }
 }
 
-fn command(settings: GpuDrivingArgs) -> io::Result<Command> {
+fn command(drivers: &DriverSet, settings: GpuDrivingArgs) -> io::Result<Command> {
     let mut command = own_command()?;
     command.args(["--card-process", "--config", ""]).args(cli::log_flags()).args(settings.flags());
+    drivers.apply_to(&mut command);
     // What a driver prints must not get into the command's output.
     command.stdout(for_child(StandardStream::Error)).stderr(for_child(StandardStream::Error));
     Ok(command)

@@ -1,35 +1,23 @@
-//! Starts processes that serve one caller and end with it: to list the adapters, to measure a card, or to screen one.
+//! Starts processes that serve one caller and end with it: to measure a card, or to screen one.
 
 use std::sync::Arc;
 
 use cli::worker_args::GpuDrivingArgs;
-use gpu::{GpuChoice, screening::CardScreeningOptions};
+use gpu::screening::CardScreeningOptions;
 use job::screening::UntestedPart;
 use screening::{RoundSeed, ScreeningTest, UnitTester, UnitTrouble};
 
 use super::{
     failure::CardFailure,
-    listing::{AdapterListing, ListedAdapter},
+    listing::ListedAdapter,
     process::{CardChannel, CardProcess},
     protocol::{CardReply, CardRequest, CardSelection},
 };
 
-fn start(device: &str, settings: GpuDrivingArgs) -> Result<CardChannel, CardFailure> {
-    Ok(CardProcess::start(device, settings, Box::new(|_, _, _| {}))?.main_channel(None))
-}
-
-/// Fails only if a driver does.
-pub(crate) fn list(choices: &[GpuChoice], settings: GpuDrivingArgs) -> Result<AdapterListing, CardFailure> {
-    let channel = start("a GPU", settings)?;
-    match channel.ask(&CardRequest::List(choices.to_vec()))? {
-        CardReply::Listing(listing) => Ok(listing),
-        _ => Err(channel.unexpected()),
-    }
-}
-
 /// Opens a card without testing it.
 pub(crate) fn open(adapter: &ListedAdapter, settings: GpuDrivingArgs) -> Result<CardChannel, CardFailure> {
-    let channel = start(&adapter.device_name, settings)?;
+    let channel =
+        CardProcess::start(&adapter.device_name, settings, Box::new(|_, _, _| {}))?.main_channel(None);
     let selection = CardSelection { adapter: adapter.clone(), threads: None, flips_bits: false };
     channel.ask(&CardRequest::Select(selection.into()))?;
     Ok(channel)

@@ -25,8 +25,8 @@ use super::{
 };
 
 /// The delay before the first reopening. Each later one is twice as long, up to [`REOPEN_DELAY_MAX`].
-pub(super) const FIRST_REOPEN_DELAY: Duration = Duration::from_secs(1);
-pub(super) const REOPEN_DELAY_MAX: Duration = Duration::from_secs(32);
+const FIRST_REOPEN_DELAY: Duration = Duration::from_secs(1);
+const REOPEN_DELAY_MAX: Duration = Duration::from_secs(32);
 /// Earlier reopenings no longer count once a card has been in service this long.
 const FORGET_AFTER: Duration = Duration::from_hours(1);
 
@@ -54,6 +54,7 @@ pub(crate) struct GpuSlot {
 }
 
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is set by an event of its own")]
 struct SlotState {
     process: Option<Arc<CardProcess>>,
     failed_process: Option<Arc<CardProcess>>,
@@ -71,6 +72,8 @@ struct SlotState {
     is_stale: bool,
     /// While this is set, no process starts.
     is_released: bool,
+    /// Whether the slot has left its pool. It then stays released.
+    is_dismissed: bool,
 }
 
 /// The number of recent attempts to reopen a card.
@@ -181,9 +184,9 @@ impl GpuSlot {
     /// `at_once` are tested in any case, and the others at their first task. It waits while the card is released.
     pub(super) fn open(self: &Arc<Self>, at_once: &[KernelFamily]) -> Result<Variant, CardFailure> {
         loop {
-            drop(self.reclaimed.wait_while(self.state(), |state| state.is_released));
+            drop(self.reclaimed.wait_while(self.state(), |state| state.is_released && !state.is_dismissed));
             match self.enter_service(at_once) {
-                Err(failure) if failure.cause == FailureCause::Released => {}
+                Err(failure) if failure.cause == FailureCause::Released && !self.state().is_dismissed => {}
                 opened => return opened,
             }
         }
@@ -398,6 +401,7 @@ impl GpuSlot {
                     // A log that shows only warnings, as a peer's does, has said that the card left.
                     return warn!(device, %kernels, "a GPU is in service again: its known-answer tests passed");
                 }
+                Err(_) if slot.state().is_dismissed => return,
                 Err(error) if slot.is_wrong() => {
                     return warn!(%error, "a GPU stays out of service until the worker is started again");
                 }
@@ -424,6 +428,14 @@ impl GpuSlot {
         state.is_released = true;
         state.retire_process();
         state.retired_processes.iter().filter_map(Weak::upgrade).for_each(|process| process.release());
+    }
+
+    /// Ends the card's processes for good.
+    pub(super) fn dismiss(&self) {
+        self.release();
+        self.state().is_dismissed = true;
+        self.reclaimed.notify_all();
+        self.changes.send_replace(());
     }
 
     pub(super) fn reclaim(&self) {

@@ -1,12 +1,17 @@
-//! Tells, without loading a driver, whether a card may still appear on a Linux machine, and when to look for it.
+//! Tells whether a card may still appear on a Linux machine, and when to look for it.
 
 use std::{
     fs,
     hash::{DefaultHasher, Hash as _, Hasher as _},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
-use super::{DriverStack, OfferedAdapter, host::DiagnosedHost, manifests::DriverManifest, nodes, wsl};
+use super::{
+    DriverStack, LOADER, OfferedAdapter,
+    host::DiagnosedHost,
+    manifests::{DriverManifest, DriverState},
+    nodes, wsl,
+};
 use crate::cards::{CardVendor, PciCard};
 
 /// Kernel modules are loaded, and their nodes get their permissions, within so many seconds after the boot.
@@ -38,8 +43,15 @@ impl DiagnosedHost {
     /// Returns the manifests of the drivers that somebody has installed for a particular card.
     pub fn special_manifests(&self) -> Vec<PathBuf> {
         let mut manifests = DriverManifest::all(self);
-        manifests.retain(|manifest| !manifest.is_named(&SOFTWARE_WORDS) && !manifest.is_named(&BUNDLED_WORDS));
+        manifests
+            .retain(|manifest| !manifest.is_named(&SOFTWARE_WORDS) && !manifest.is_named(&BUNDLED_WORDS));
         manifests.into_iter().map(|manifest| manifest.path).collect()
+    }
+
+    /// Loads the Vulkan loader and the drivers, and returns whether it and one of them do load.
+    pub fn has_sound_driver(&self) -> bool {
+        (self.load_library)(Path::new(LOADER)).is_ok()
+            && DriverManifest::all(self).iter().any(|manifest| manifest.try_out(self) == DriverState::Usable)
     }
 
     /// Returns whether the kernel may still add a card to the adapters `offered`. A container gets no further device.
@@ -81,7 +93,8 @@ impl DiagnosedHost {
     /// opens no node, so a card that sleeps stays asleep.
     pub fn fingerprint(&self) -> u64 {
         let entries = |folder: &str| fs::read_dir(self.locate(folder)).into_iter().flatten().flatten();
-        let of_nvidia = entries("/dev").filter(|node| node.file_name().as_encoded_bytes().starts_with(b"nvidia"));
+        let of_nvidia =
+            entries("/dev").filter(|node| node.file_name().as_encoded_bytes().starts_with(b"nvidia"));
         let mut nodes: Vec<PathBuf> = entries("/dev/dri").chain(of_nvidia).map(|node| node.path()).collect();
         nodes.push(self.locate(wsl::NODE));
         nodes.sort();

@@ -78,7 +78,9 @@ pub(super) fn paths(host: &DiagnosedHost) -> Vec<PathBuf> {
             Err(_) if host.locate(&place).is_file() => vec![place],
             Err(_) => continue,
         };
-        found.retain(|path| path.extension().is_some_and(|extension| extension == "json") && !paths.contains(path));
+        found.retain(|path| {
+            path.extension().is_some_and(|extension| extension == "json") && !paths.contains(path)
+        });
         found.sort();
         paths.extend(found);
     }

@@ -107,7 +107,11 @@ impl DiagnosedHost {
             if causes.is_empty() && has_loader {
                 causes.push(self.restriction().unwrap_or(ProblemCause::NotOffered));
             }
-            problems.extend(causes.into_iter().map(|cause| GpuProblem { vendor: Some(vendor), hides_card: true, cause }));
+            problems.extend(causes.into_iter().map(|cause| GpuProblem {
+                vendor: Some(vendor),
+                hides_card: true,
+                cause,
+            }));
         }
 
         if has_no_card {

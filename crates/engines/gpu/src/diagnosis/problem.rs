@@ -94,7 +94,9 @@ impl GpuProblem {
             ProblemCause::BadManifest { .. } => "bad_manifest",
             ProblemCause::BadLibrary { .. } | ProblemCause::NoEgl | ProblemCause::NoDirect3d => "bad_library",
             ProblemCause::NoKernelDriver { .. } => "no_kernel_driver",
-            ProblemCause::NoDriver { .. } | ProblemCause::NoNouveauDriver | ProblemCause::NoWslDriver => "no_driver",
+            ProblemCause::NoDriver { .. } | ProblemCause::NoNouveauDriver | ProblemCause::NoWslDriver => {
+                "no_driver"
+            }
             ProblemCause::NoNode { .. } | ProblemCause::NoWslNode { .. } => "no_device_node",
             ProblemCause::NodeDenied { .. } | ProblemCause::NodeWithheld { .. } => "device_not_permitted",
             ProblemCause::NodeFails { .. } => "device_fails",
@@ -146,12 +148,19 @@ impl GpuProblem {
                 "libEGL.so.1, which NVIDIA's Vulkan driver needs, does not load".to_owned()
             }
             ProblemCause::NotOffered => format!("{card} has a Vulkan driver, which does not offer it"),
-            ProblemCause::NoWslNode { .. } => "/dev/dxg, through which WSL2 reaches the cards, is missing".to_owned(),
-            ProblemCause::NoDirect3d => "/usr/lib/wsl/lib lacks libd3d12.so, which Windows provides to WSL2".to_owned(),
-            ProblemCause::NoWslDriver => {
-                "this is WSL2, where only Mesa's Vulkan driver dzn reaches a card, and dzn is not installed".to_owned()
+            ProblemCause::NoWslNode { .. } => {
+                "/dev/dxg, through which WSL2 reaches the cards, is missing".to_owned()
             }
-            ProblemCause::NotOfferedInWsl => "WSL2 has Mesa's Vulkan driver dzn, which offers no card".to_owned(),
+            ProblemCause::NoDirect3d => {
+                "/usr/lib/wsl/lib lacks libd3d12.so, which Windows provides to WSL2".to_owned()
+            }
+            ProblemCause::NoWslDriver => {
+                "this is WSL2, where only Mesa's Vulkan driver dzn reaches a card, and dzn is not installed"
+                    .to_owned()
+            }
+            ProblemCause::NotOfferedInWsl => {
+                "WSL2 has Mesa's Vulkan driver dzn, which offers no card".to_owned()
+            }
         })
     }
 

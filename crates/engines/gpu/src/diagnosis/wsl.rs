@@ -22,7 +22,9 @@ pub(super) fn is_wsl(host: &DiagnosedHost) -> bool {
 pub(super) fn causes(host: &DiagnosedHost, manifests: &[DriverManifest]) -> Vec<ProblemCause> {
     let mut causes = Vec::new();
     match nodes::obstacle(host, NODE.to_owned()) {
-        Some(ProblemCause::NoNode { in_container, .. }) => causes.push(ProblemCause::NoWslNode { in_container }),
+        Some(ProblemCause::NoNode { in_container, .. }) => {
+            causes.push(ProblemCause::NoWslNode { in_container });
+        }
         Some(cause) => causes.push(cause),
         None if !host.locate(DIRECT3D_LIBRARY).exists() => causes.push(ProblemCause::NoDirect3d),
         None => {}
