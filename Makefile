@@ -86,7 +86,7 @@ TEST_WHEELS := $(TARGET)/test-wheels
 TEST_SYMPY := $(TARGET)/test-sympy
 # Python must be allowed to fill its cache, or each test would compile the standard library anew. The tests that run beside a
 # worker would leave it no processor time at its low priority.
-TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/ci" QUORATE_WORKER_NORMAL_PRIORITY=true \
+TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/ci" QUORATE_WORKER_NORMAL_PRIORITY=true QUORATE_NO_GPU_RECORDS=true \
 	PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
 	QUORATE_CODE_CACHE="$(abspath $(TARGET))/tmp/code-cache" \
 	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src:$(CURDIR)/examples/tests"

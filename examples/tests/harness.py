@@ -22,7 +22,12 @@ PROGRAMS = Path(os.environ.get("QUORATE_PROGRAMS", EXAMPLES.parent / "target" / 
 # `make ci` downloads them.
 WHEELS = Path(os.environ.get("QUORATE_TEST_WHEELS", PROGRAMS.parent / "test-wheels"))
 # The tests share the Python runtime and its machine code.
-SHARED_SETTINGS = ("QUORATE_CODE_CACHE", "QUORATE_PYTHON_RUNTIME", "QUORATE_WORKER_NORMAL_PRIORITY")
+SHARED_SETTINGS = (
+    "QUORATE_CODE_CACHE",
+    "QUORATE_NO_GPU_RECORDS",
+    "QUORATE_PYTHON_RUNTIME",
+    "QUORATE_WORKER_NORMAL_PRIORITY",
+)
 LONG_TESTS = os.environ.get("QUORATE_LONG_TESTS") == "1"
 # A command that runs longer is taken to hang, and killed.
 COMMAND_TIMEOUT_S = 15 * 60 if LONG_TESTS else 5 * 60

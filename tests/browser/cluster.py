@@ -105,6 +105,7 @@ class Cluster:
         """A command without any of the user's own settings."""
         environment = {name: value for name, value in os.environ.items() if not name.startswith("QUORATE_")}
         environment |= {"QUORATE_CONFIG": "", "QUORATE_WORKER_NORMAL_PRIORITY": "true", "XDG_STATE_HOME": self._folder.name}
+        environment["QUORATE_NO_GPU_RECORDS"] = "true"
         return [str(PROGRAMS / program), *arguments], environment
 
     def _state(self, name: str) -> str:

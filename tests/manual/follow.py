@@ -21,7 +21,12 @@ from steps import Command, File, PageError, steps_of
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("QUORATE_PROGRAMS", ROOT / "target" / "debug")).resolve()
 #: The tests share the Python runtime and its machine code.
-SHARED_SETTINGS = ("QUORATE_CODE_CACHE", "QUORATE_PYTHON_RUNTIME", "QUORATE_WORKER_NORMAL_PRIORITY")
+SHARED_SETTINGS = (
+    "QUORATE_CODE_CACHE",
+    "QUORATE_NO_GPU_RECORDS",
+    "QUORATE_PYTHON_RUNTIME",
+    "QUORATE_WORKER_NORMAL_PRIORITY",
+)
 #: A command that takes longer is taken to hang.
 TIMEOUT_S = 5 * 60
 POLL_PAUSE_S = 0.05

@@ -21,6 +21,8 @@ pub const TIMEOUT: Duration = Duration::from_mins(10);
 
 /// The variable that keeps a worker from lowering its priority.
 pub const NORMAL_PRIORITY: &str = "QUORATE_WORKER_NORMAL_PRIORITY";
+/// A test of the records removes this variable, and names a cache directory of its own.
+pub const NO_GPU_RECORDS: &str = "QUORATE_NO_GPU_RECORDS";
 /// What a server prints once it has its ports.
 const LISTENING: &str = "listening on";
 /// The system's text for `EADDRINUSE`.
@@ -39,6 +41,8 @@ pub fn command(name: &str) -> Command {
     command.env("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/no-such-folder/bus");
     // Also hide the user's known coordinators. A test that needs a state directory names one.
     command.env("XDG_STATE_HOME", "/no-such-folder").env("QUORATE_CONFIG", "").stdin(Stdio::null());
+    // The speed that one test measures must steer no other test, and none of the user's commands.
+    command.env(NO_GPU_RECORDS, "true");
     command
 }
 

@@ -45,7 +45,7 @@ impl EmbeddedWorkers {
     pub fn spawn(
         &self,
         gpus: Arc<dyn Gpus>,
-        placer: Placer,
+        placer: impl Into<Arc<Placer>>,
         stop: &CancellationToken,
     ) -> JoinSet<Result<(), WorkerError>> {
         let all_threads = config::threads_available();
@@ -56,7 +56,7 @@ impl EmbeddedWorkers {
             turns: (self.cores == CoreSharing::InTurns).then(|| Turns::new(all_threads)),
             name: String::new(),
             gpus,
-            placer: Arc::new(placer),
+            placer: placer.into(),
             sandboxes: self.sandboxes.clone(),
             shares_files: false,
             checkpoint_every: CHECKPOINT_EVERY,

@@ -28,6 +28,7 @@ use worker::{
     embedded::{CoreSharing, EmbeddedWorkers},
     machine::{
         awake::StayAwake,
+        card_records::CardRecords,
         gpus::Gpus as _,
         identity::MachineIdentity,
         memory::{self, AddressSpaceTooSmall, MemoryLoan},
@@ -182,14 +183,30 @@ fn gpu_choices(values: &[String]) -> Vec<GpuChoice> {
 fn compute_alone(arguments: &WorkerComputeArguments) -> Result<ExitCode, WorkerExitError> {
     let Some(choice) = &arguments.gpu else { return Ok(alone::run(&arguments.alone, None)?) };
     let listing = census::list(std::slice::from_ref(choice), arguments.driving);
-    let options =
-        GpuOptions { driving: arguments.driving, threads: arguments.alone.threads, ..GpuOptions::default() };
+    let options = GpuOptions {
+        driving: arguments.driving,
+        threads: arguments.alone.threads,
+        records: card_records(arguments.driving, arguments.alone.threads),
+        ..GpuOptions::default()
+    };
     let adapter = listing.chosen_with_warnings()?.into_iter().next();
     let pool = GpuPool::of_one(
         adapter.ok_or_else(|| CardFailure::from(gpu::GpuError::NoAdapter(Vec::new())))?,
         options,
     )?;
-    Ok(alone::run(&arguments.alone, Some(&pool))?)
+    let ended = alone::run(&arguments.alone, Some(&pool));
+    if let Some(records) = options.records {
+        records.save();
+    }
+    Ok(ended?)
+}
+
+/// Returns `None` if the user wants no records, or has no home.
+fn card_records(driving: GpuDrivingArgs, threads: Option<NonZeroUsize>) -> Option<&'static CardRecords> {
+    let folder = paths::card_records().filter(|_| !driving.no_gpu_records)?;
+    let threads = threads.unwrap_or_else(config::threads_available);
+    let host = format!("{}, {threads} threads, gentle: {}", compute::engine::cpu_name(), driving.gentle_gpu);
+    Some(CardRecords::open(&folder, commit::version!(), &host))
 }
 
 /// Stops the worker on Ctrl-C. On SIGTERM, drains it first, until `drain_timeout` elapses or another signal
@@ -316,7 +333,11 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     let prefers_cards = arguments.computing.preference.prefer_gpu
         || arguments.computing.gpu_always
         || fault.is_some_and(is_about_a_card);
-    let options = GpuOptions { driving, drill: fault, threads: arguments.computing.threads, reopens: true };
+    let threads = arguments.computing.threads;
+    let may_have_cards = !choices.is_empty() || arguments.embedded.is_some();
+    let records = may_have_cards.then(|| card_records(driving, threads)).flatten();
+    let idle_max = Some(arguments.computing.gpu_idle);
+    let options = GpuOptions { driving, drill: fault, threads, reopens: true, idle_max, records };
     if let Some(kind) = arguments.embedded {
         let workers = EmbeddedWorkers {
             coordinator,
@@ -330,6 +351,9 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         let code = runtime.block_on(shared_cards::run(&workers, kind, choices, prefers_cards, options));
         // A card may still be opening.
         runtime.shutdown_background();
+        if let Some(records) = records {
+            records.save();
+        }
         return Ok(code.into());
     }
     let gpus = open_gpus(listing, choices, options, &state_dir)?;
@@ -339,7 +363,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
             sandboxes.with_code_cache(arguments.computing.code_cache, arguments.computing.code_cache_room),
         )
     });
-    let threads = arguments.computing.threads.unwrap_or_else(config::threads_available);
+    let threads = threads.unwrap_or_else(config::threads_available);
     memory::check_address_space(threads, config::threads_available())?;
     memory::borrow(MemoryLoan { bound_bytes: arguments.computing.memory.map(|size| size.0), threads });
     let certificates = arguments.certificates.files()?;
@@ -350,7 +374,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         threads,
         name: arguments.computing.name.unwrap_or_else(cli::host_name),
         gpus,
-        placer: Arc::new(Placer::new(PlacerOptions { prefers_cards, ..PlacerOptions::default() })),
+        placer: Arc::new(Placer::new(PlacerOptions { prefers_cards, records, ..PlacerOptions::default() })),
         sandboxes,
         shares_files: arguments.computing.programs
             && !(arguments.computing.no_file_sharing || arguments.computing.no_peers),
@@ -387,6 +411,9 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     });
     // Do not wait for computations that are slow to notice their cancellation.
     runtime.shutdown_background();
+    if let Some(records) = records {
+        records.save();
+    }
     result?;
     Ok(ExitCode::SUCCESS)
 }

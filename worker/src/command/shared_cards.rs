@@ -3,12 +3,12 @@
 use std::{sync::Arc, time::Duration};
 
 use cli::exit::{BROKEN, DONE};
-use gpu::GpuChoice;
+use gpu::{GpuChoice, KernelFamily};
 use tokio_util::sync::CancellationToken;
 use transport::task;
 use wire::idle_card::IdleCardCause;
 use worker::{
-    embedded::EmbeddedWorkers,
+    embedded::{CoreSharing, EmbeddedWorkers},
     machine::card_signs::seems_to_have_card,
     placement::{Placer, PlacerOptions},
 };
@@ -24,7 +24,7 @@ use crate::{
     },
 };
 
-/// A job that the cores end within this time loads no driver.
+/// A job that the cores end within this time loads no driver, unless it is forecast to be long.
 const OPEN_AFTER: Duration = Duration::from_secs(1);
 
 /// Runs the workers until standard input closes or a signal arrives. Returns the exit code.
@@ -46,26 +46,50 @@ pub(crate) async fn run(
     });
     let pool = Arc::new(GpuPool::new(options));
     let opens_late = kind == EmbeddedGpuKind::Hardware;
-    let opening = task::spawn(open_cards(Arc::clone(&pool), kind, choices, options));
-    if !opens_late && stop.run_until_cancelled(opening).await.is_none() {
-        return DONE;
-    }
-    let placer = Placer::new(PlacerOptions { prefers_cards, is_embedded: true, opens_late });
+    let placer =
+        Placer::new(PlacerOptions { prefers_cards, is_embedded: true, opens_late, records: options.records });
     let closed_cards = (opens_late && seems_to_have_card()).then_some(IdleCardCause::NotOpen);
-    let ended = workers.spawn(pool, placer.with_closed_cards(closed_cards), &stop).join_all().await;
+    let placer = Arc::new(placer.with_closed_cards(closed_cards));
+    // Workers take turns only at long arithmetic.
+    let family = (workers.cores == CoreSharing::InTurns).then_some(KernelFamily::LongIntegers);
+    if opens_late {
+        task::spawn(open_cards_late(Arc::clone(&pool), Arc::clone(&placer), choices, family));
+    } else {
+        let admission = family.map_or(Admission::AtOnce, Admission::Only);
+        let opening = open_cards(Arc::clone(&pool), kind, choices, admission);
+        if stop.run_until_cancelled(opening).await.is_none() {
+            return DONE;
+        }
+    }
+    let ended = workers.spawn(pool, placer, &stop).join_all().await;
     if ended.iter().all(Result::is_ok) { DONE } else { BROKEN }
 }
 
-async fn open_cards(pool: Arc<GpuPool>, kind: EmbeddedGpuKind, choices: Vec<GpuChoice>, options: GpuOptions) {
-    if kind == EmbeddedGpuKind::Hardware {
-        tokio::time::sleep(OPEN_AFTER).await;
-    }
-    let admission = if kind == EmbeddedGpuKind::Any { Admission::AtOnce } else { Admission::AtFirstUse };
+/// Opens the cards once the job has proved long, or is forecast to be. They test `family` first, if that is known.
+async fn open_cards_late(
+    pool: Arc<GpuPool>,
+    placer: Arc<Placer>,
+    choices: Vec<GpuChoice>,
+    family: Option<KernelFamily>,
+) {
+    let long_task = tokio::time::timeout(OPEN_AFTER, placer.long_task()).await.ok().flatten();
+    let family = long_task.and_then(|task| KernelFamily::of(&task)).or(family);
+    let admission = family.map_or(Admission::AtFirstUse, Admission::Only);
+    open_cards(Arc::clone(&pool), EmbeddedGpuKind::Hardware, choices, admission).await;
+    placer.stop_expecting_cards(&*pool);
+}
+
+async fn open_cards(
+    pool: Arc<GpuPool>,
+    kind: EmbeddedGpuKind,
+    choices: Vec<GpuChoice>,
+    admission: Admission,
+) {
     let takes_software =
         kind == EmbeddedGpuKind::Any || choices.iter().any(|choice| *choice != GpuChoice::Best);
     let choices = if choices.is_empty() { vec![GpuChoice::Best] } else { choices };
     let open = move || {
-        let listing = census::list(&choices, options.driving);
+        let listing = census::list(&choices, pool.options().driving);
         listing.warn_of_failed_drivers();
         if kind == EmbeddedGpuKind::Any {
             listing.warn_of_withheld();

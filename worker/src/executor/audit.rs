@@ -178,7 +178,7 @@ impl SeriesSums for AuditSummer<'_> {
             let on_card = |terms| {
                 matches!(self.gpus.series_residues(*card, series, terms, moduli, &sampling), Ok(Some(_)))
             };
-            is_card_faster(range.clone(), timed(on_cores), timed(on_card))
+            is_card_faster(range.clone(), self.gpus.is_open(*card), timed(on_cores), timed(on_card))
         };
         if let Some(card) = self.card.filter(|card| self.needs_card || is_faster(card)) {
             let _routed = self.meter.enter(WorkRoute::Card(card));

@@ -40,6 +40,7 @@ impl Executor {
         loop {
             work.control.check().map_err(|_| NotComputed::Cancelled)?;
             let Some(lane) = ticket.lane() else {
+                ticket.probe_lanes(&task, work.formula, self.threads);
                 ticket.wait_in(None).await;
                 continue;
             };
@@ -52,7 +53,7 @@ impl Executor {
             let unit = Some(if let ComputeLane::Card(card) = lane { card } else { Unit::Cpu });
             work.control.set_whereabouts(Whereabouts { unit, phase: None });
             while ticket.lane() == Some(lane) && work.control.check().is_ok() {
-                ticket.measure_cards(&task, work.formula, self.threads);
+                ticket.probe_lanes(&task, work.formula, self.threads);
                 tokio::select! {
                     result = &mut ended => {
                         if let Some(mut computed) = result.map_err(|_| panicked())?? {

@@ -63,7 +63,17 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     /// [`UnitTrouble`] if the card cannot be opened.
     fn open_for_screening(&self, card: Unit) -> Result<Box<dyn UnitTester>, UnitTrouble>;
 
-    /// Compiles and tests the kernels for tasks of this kind, which the first of them would otherwise wait for.
+    /// Returns whether the card's process runs. A card in service is closed while it is idle or released.
+    fn is_open(&self, _card: Unit) -> bool {
+        true
+    }
+
+    /// Names the card and its driver for the [records](super::card_records). `None` if it gets none.
+    fn record_name(&self, _card: Unit) -> Option<String> {
+        None
+    }
+
+    /// Opens the card, and compiles and tests the kernels for tasks of this kind, which the first of them would otherwise wait for.
     fn prepare(&self, _card: Unit, _task: &Task) {}
 
     /// Computes a task.

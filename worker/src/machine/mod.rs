@@ -2,6 +2,7 @@
 
 pub(crate) mod at_work;
 pub mod awake;
+pub mod card_records;
 pub mod card_signs;
 pub(crate) mod confinement;
 pub(crate) mod core_stay;

@@ -9,19 +9,43 @@ use std::{
 use wire::{idle_card::IdleCardCause, unit::Unit};
 
 use super::{
-    forecast::{LaneFacts, LaneForecast},
-    rates::{LaneRates, TELLING_S},
+    forecast::{COMPILATION_S, LONG_S, LaneFacts, LaneForecast},
+    rates::{LaneRates, NewRate, RoutineInLane, TELLING_S},
     request::{CardTaskClass, CardVisit, ComputeLane, JobTaskIndex, LaneRequest, PlacedReplica},
 };
-use crate::machine::gpus::ServingCard;
+use crate::machine::{
+    card_records::{RateSource, RecordedRate},
+    gpus::{GpuNeed, ServingCard},
+};
 
 /// The board remembers the cards of this many finished replicas, since one worker may be many tasks ahead of another.
 const VISITS_MAX: usize = 4096;
+/// The time that a fast core is assumed to take for a step of decimals, until it is measured.
+const DECIMALS_STEP_S: f64 = 1e-6;
 
-/// Asks for a card to be measured with samples of a task.
+/// What a lane needs before the board can rely on its rate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ProbeKind {
+    SampleCard(Unit),
+    /// The card's rate is known, so it only opens and runs its known answers.
+    PrepareCard(Unit),
+    /// Only a record says that the cores are slower than the card, and they may have had other load then.
+    SampleCores,
+}
+
+impl ProbeKind {
+    fn lane(self) -> ComputeLane {
+        match self {
+            Self::SampleCard(card) | Self::PrepareCard(card) => ComputeLane::Card(card),
+            Self::SampleCores => ComputeLane::Cores,
+        }
+    }
+}
+
+/// Asks for a lane to be measured or prepared with a task.
 #[derive(Debug)]
 pub(super) struct ProbeOrder {
-    pub(super) card: Unit,
+    pub(super) kind: ProbeKind,
     /// The time that the cores take for the whole task.
     pub(super) cores_s: f64,
     routine: Arc<str>,
@@ -31,6 +55,8 @@ pub(super) struct ProbeOrder {
 #[derive(Debug)]
 pub(super) struct LaneBoard {
     prefers_cards: bool,
+    /// Whether further cards may enter service soon.
+    pub(super) expects_cards: bool,
     pub(super) now: Instant,
     cards: Vec<ServingCard>,
     /// By number, which is the order of arrival.
@@ -38,14 +64,15 @@ pub(super) struct LaneBoard {
     arrivals: u64,
     rates: LaneRates,
     visits: VecDeque<CardVisit>,
-    /// The cards that are being measured.
-    probed: BTreeSet<Unit>,
+    /// The lanes that are being measured or prepared.
+    probed: BTreeSet<ComputeLane>,
 }
 
 impl LaneBoard {
     pub(super) fn new(prefers_cards: bool, now: Instant) -> Self {
         Self {
             prefers_cards,
+            expects_cards: false,
             now,
             cards: Vec::new(),
             replicas: BTreeMap::new(),
@@ -73,9 +100,56 @@ impl LaneBoard {
                     replica.leave_lane();
                 }
                 Some(lane) => replica.used_s += elapsed_s / sharers[&lane],
-                None => {}
+                None => replica.waited_s += elapsed_s,
             }
         }
+    }
+
+    /// Keeps optional tasks off a card until it is prepared for their routine.
+    pub(super) fn note_closed(&mut self, card: Unit) {
+        self.rates.cool(ComputeLane::Card(card));
+    }
+
+    /// Asks `recorded` for each rate that a replica needs, and that is not known.
+    pub(super) fn recall(&mut self, recorded: impl Fn(&RoutineInLane) -> Option<RecordedRate>) {
+        let requests = self.replicas.values().map(|replica| &replica.request);
+        let routines: BTreeSet<_> = requests
+            .filter(|request| request.work != CardTaskClass::Light)
+            .map(|request| &request.routine)
+            .collect();
+        for routine in routines {
+            let cards = self.cards.iter().map(|card| ComputeLane::Card(card.unit));
+            for key in cards.chain([ComputeLane::Cores]).map(|lane| (Arc::clone(routine), lane)) {
+                if !self.rates.is_known(&key)
+                    && let Some(rate) = recorded(&key)
+                {
+                    self.rates.recall(key, rate, self.now);
+                }
+            }
+        }
+    }
+
+    pub(super) fn take_unrecorded(&mut self) -> Vec<NewRate> {
+        self.rates.take_unrecorded()
+    }
+
+    /// Returns the time that the cores would take for all unfinished replicas of a routine.
+    fn work_s(&self, routine: &Arc<str>) -> Option<f64> {
+        let step_s = self.rates.step_s(&(Arc::clone(routine), ComputeLane::Cores))?;
+        let replicas = self.replicas.values().filter(|replica| replica.request.routine == *routine);
+        Some(replicas.map(|replica| step_s * replica.request.steps * (1.0 - replica.progress)).sum())
+    }
+
+    /// Returns whether the work on this replica's routine is forecast to be long, on cores with so many `threads`.
+    pub(super) fn is_long(&self, number: u64, threads: f64) -> bool {
+        let Some(PlacedReplica { request, .. }) = self.replicas.get(&number) else { return false };
+        let assumed_s =
+            (request.work == CardTaskClass::Decimals).then(|| DECIMALS_STEP_S * request.steps / threads);
+        // Until the cores end a task, a search that reports no progress may end at any moment.
+        let is_forecast = self.rates.is_known(&(Arc::clone(&request.routine), ComputeLane::Cores))
+            || self.replicas.values().any(|replica| replica.progress > 0.0);
+        let work_s = self.work_s(&request.routine).filter(|_| is_forecast).or(assumed_s);
+        request.work != CardTaskClass::Light && work_s.is_some_and(|work_s| work_s >= LONG_S)
     }
 
     /// Starts waiting replicas, and moves running ones between the cores and the cards.
@@ -86,6 +160,7 @@ impl LaneBoard {
             rates: &self.rates,
             visits: &self.visits,
             prefers_cards: self.prefers_cards,
+            expects_cards: self.expects_cards,
         };
         let mut forecast = LaneForecast::new(facts, self.replicas.values());
         for replica in self.replicas.values_mut().filter(|replica| replica.lane.is_none()) {
@@ -103,7 +178,7 @@ impl LaneBoard {
         }
         // These lanes may never finish a task of the routine.
         for (key, step_s) in moved {
-            self.rates.set(key, step_s, self.now);
+            self.rates.set(key, RateSource::Tasks, step_s, self.now);
         }
     }
 
@@ -165,38 +240,77 @@ impl LaneBoard {
         replica.request.avoided.insert(card);
         replica.leave_lane();
         if replica.request.work != CardTaskClass::Light {
-            self.rates.set((Arc::clone(&replica.request.routine), lane), f64::INFINITY, self.now);
+            self.rates.set(
+                (Arc::clone(&replica.request.routine), lane),
+                RateSource::Tasks,
+                f64::INFINITY,
+                self.now,
+            );
         }
     }
 
-    /// Returns a card that should be measured with this replica's task. The caller must then call `end_probe`.
+    /// Returns what should be measured or prepared with this replica's task. The caller must then end that probe.
     pub(super) fn begin_probe(&mut self, number: u64) -> Option<ProbeOrder> {
-        let request = &self.replicas.get(&number)?.request;
-        let key = |lane| (Arc::clone(&request.routine), lane);
-        if request.work == CardTaskClass::Light || self.rates.used_s(&key(ComputeLane::Cores)) < TELLING_S {
-            return None;
-        }
-        let cores_s = self.rates.step_s(&key(ComputeLane::Cores))? * request.steps;
+        let replica =
+            self.replicas.get(&number).filter(|replica| replica.request.work != CardTaskClass::Light)?;
+        let request = &replica.request;
+        let cores_s = self.rates.step_s(&(Arc::clone(&request.routine), ComputeLane::Cores))? * request.steps;
         let suitable = self.cards.iter().filter(|card| request.work.may_gain_from(card));
-        let card = suitable.map(|card| card.unit).find(|unit| {
-            !request.avoided.contains(unit)
-                && !self.probed.contains(unit)
-                && !self.rates.is_fresh(&key(ComputeLane::Card(*unit)), self.now)
-        })?;
-        self.probed.insert(card);
-        Some(ProbeOrder { card, cores_s, routine: Arc::clone(&request.routine), steps: request.steps })
+        let usable = suitable.map(|card| card.unit).filter(|unit| !request.avoided.contains(unit));
+        let kind = usable
+            .filter_map(|card| self.probe_of_card(request, card))
+            .chain(self.doubts_cores(replica).then_some(ProbeKind::SampleCores))
+            .find(|kind| !self.probed.contains(&kind.lane()))?;
+        let order = ProbeOrder { kind, cores_s, routine: Arc::clone(&request.routine), steps: request.steps };
+        self.probed.insert(kind.lane());
+        Some(order)
     }
 
-    /// `task_s` is the card's time for the whole task, or `None` if it cannot compute it.
+    fn probe_of_card(&self, request: &LaneRequest, card: Unit) -> Option<ProbeKind> {
+        let on_card = (Arc::clone(&request.routine), ComputeLane::Card(card));
+        let are_cores_busy =
+            self.rates.used_s(&(Arc::clone(&request.routine), ComputeLane::Cores)) >= TELLING_S;
+        if self.rates.is_cold(&on_card) {
+            let work_s = self.work_s(&request.routine)?;
+            let is_of_use = self.rates.step_s(&on_card)? * request.steps < work_s;
+            if is_of_use && (are_cores_busy || work_s >= LONG_S) {
+                return Some(ProbeKind::PrepareCard(card));
+            }
+        }
+        (are_cores_busy && !self.rates.is_fresh(&on_card, self.now)).then_some(ProbeKind::SampleCard(card))
+    }
+
+    /// Returns whether only the cores' recorded rate keeps a replica on a card, and the job is long or the record old.
+    fn doubts_cores(&self, replica: &PlacedReplica) -> bool {
+        let Some(card @ ComputeLane::Card(_)) = replica.lane else { return false };
+        let on_cores = (Arc::clone(&replica.request.routine), ComputeLane::Cores);
+        let card_used_s = self.rates.used_s(&(Arc::clone(&replica.request.routine), card));
+        replica.request.need == GpuNeed::Optional
+            && self.rates.is_recalled(&on_cores)
+            && self.rates.used_s(&on_cores) == 0.0
+            && (card_used_s >= COMPILATION_S || !self.rates.is_fresh(&on_cores, self.now))
+    }
+
+    /// Ends a probe with samples. `task_s` is the lane's time for the whole task, or `None` if it cannot compute it.
     pub(super) fn end_probe(&mut self, order: ProbeOrder, task_s: Option<f64>) {
-        self.probed.remove(&order.card);
-        let step_s = task_s.map_or(f64::INFINITY, |task_s| task_s / order.steps);
-        self.rates.set((order.routine, ComputeLane::Card(order.card)), step_s, self.now);
+        let lane = order.kind.lane();
+        self.probed.remove(&lane);
+        let mut task_s = task_s.unwrap_or(f64::INFINITY);
+        if lane == ComputeLane::Cores {
+            // Samples are too short to use all cores, so they only show that a record is too slow.
+            task_s = task_s.min(order.cores_s);
+        }
+        self.rates.set((order.routine, lane), RateSource::Samples, task_s / order.steps, self.now);
+    }
+
+    pub(super) fn end_preparation(&mut self, order: ProbeOrder) {
+        self.probed.remove(&order.kind.lane());
+        self.rates.warm(&(order.routine, order.kind.lane()), self.now);
     }
 
     /// Ends a probe that has measured nothing.
     pub(super) fn cancel_probe(&mut self, order: &ProbeOrder) {
-        self.probed.remove(&order.card);
+        self.probed.remove(&order.kind.lane());
     }
 
     /// Prefers a card that has not computed the task, and then the least busy one.

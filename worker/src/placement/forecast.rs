@@ -20,7 +20,12 @@ const MOVE_GAIN_MIN: f64 = 1.5;
 /// The same for a task that shares the cores, because the tasks that stay there gain too.
 const SHARED_MOVE_GAIN_MIN: f64 = 1.1;
 /// A task stays on a card at least this long, because it may be waiting for its shader.
-const COMPILATION_S: f64 = 2.0;
+pub(super) const COMPILATION_S: f64 = 2.0;
+/// Work that takes the cores this long is worth opening a card at once.
+pub(super) const LONG_S: f64 = 1.0;
+/// A task waits at most this long for a card to open, and at most this share of its time on the cores.
+const OPENING_WAIT_S_MAX: f64 = 3.0;
+const OPENING_WAIT_SHARE_MAX: f64 = 0.25;
 
 /// What the forecast starts from.
 #[derive(Clone, Copy)]
@@ -29,6 +34,8 @@ pub(super) struct LaneFacts<'b> {
     pub(super) rates: &'b LaneRates,
     pub(super) visits: &'b VecDeque<CardVisit>,
     pub(super) prefers_cards: bool,
+    /// Whether further cards may enter service soon.
+    pub(super) expects_cards: bool,
 }
 
 impl LaneFacts<'_> {
@@ -58,6 +65,24 @@ impl LaneFacts<'_> {
         finite(self.card_s(request, unit))
             .or_else(|| finite(self.measured_s(request, lane)))
             .unwrap_or(ASSUMED_S)
+    }
+
+    fn is_cold(&self, request: &LaneRequest, unit: Unit) -> bool {
+        self.rates.is_cold(&(Arc::clone(&request.routine), ComputeLane::Card(unit)))
+    }
+
+    /// Returns whether a long task leaves the cores idle, because a much faster card is being opened.
+    fn awaits_opening(&self, replica: &PlacedReplica) -> bool {
+        let request = &replica.request;
+        let Some(cores_s) = self.measured_s(request, ComputeLane::Cores) else { return false };
+        let usable = self.cards.iter().map(|card| card.unit).filter(|unit| !request.avoided.contains(unit));
+        let cold_s =
+            usable.filter(|unit| self.is_cold(request, *unit)).filter_map(|unit| self.card_s(request, unit));
+        let expected_s =
+            request.expected_card_step_s.filter(|_| self.expects_cards).map(|step_s| step_s * request.steps);
+        cores_s >= LONG_S
+            && replica.waited_s < OPENING_WAIT_S_MAX.min(OPENING_WAIT_SHARE_MAX * cores_s)
+            && cold_s.chain(expected_s).any(|card_s| card_s * MOVE_GAIN_MIN < cores_s)
     }
 
     /// Returns the card of each replica of the task that another worker has finished on one.
@@ -108,7 +133,7 @@ impl<'b> LaneForecast<'b> {
         let is_taken = |offer: &CardOffer| offer.is_binding || offer.end_s < on_cores_s;
         if let Some(offer) = self.best_card(&replica.request).filter(is_taken) {
             self.accept(replica, &offer);
-        } else {
+        } else if !self.facts.awaits_opening(replica) {
             replica.lane = Some(ComputeLane::Cores);
             self.book(replica, ComputeLane::Cores);
         }
@@ -157,7 +182,10 @@ impl<'b> LaneForecast<'b> {
         let counts =
             |unit: &Unit| is_binding || facts.card_s(request, *unit).is_none_or(|card_s| card_s < cores_s);
         let uses_max = usable().filter(counts).map(uses).min().unwrap_or(0);
-        let is_able = |unit: Unit| is_binding || facts.card_s(request, unit).is_some_and(f64::is_finite);
+        let is_ready = |unit: Unit| {
+            facts.card_s(request, unit).is_some_and(f64::is_finite) && !facts.is_cold(request, unit)
+        };
+        let is_able = |unit: Unit| is_binding || is_ready(unit);
         let offers = usable().filter(|unit| uses(*unit) <= uses_max && is_able(*unit)).map(|unit| {
             let lane = ComputeLane::Card(unit);
             let end_s = self.backlog_s(lane) + facts.expected_s(request, lane);

@@ -5,6 +5,9 @@
 //! is much faster. A short job thus waits for no shader. Samples mislead if the first points of a task are cheap, so a task
 //! also returns from a card that proves slow.
 //!
+//! The rates are [recorded](crate::machine::card_records) for later processes. A card with a known rate is not sampled.
+//! It is opened and tested once a routine proves long or is forecast to be, and a long task waits briefly for that.
+//!
 //! For decimals, a routine is a value and a formula at about one size, since the gain of a card grows with the size.
 //!
 //! The workers of an embedded cluster share one [`Placer`], which gives the replicas of a task different cards.
@@ -40,9 +43,14 @@ pub(crate) use self::{
     audits::is_card_faster,
     request::{ComputeLane, LaneRequest},
 };
-use self::{board::LaneBoard, probe::Probe};
+use self::{
+    board::{LaneBoard, ProbeKind, ProbeOrder},
+    probe::Probe,
+    rates::NewRate,
+};
 use crate::{
     load::cards::CardMeter,
+    machine::card_records::CardRecords,
     machine::gpus::{GpuNeed, Gpus, ServingCard},
 };
 
@@ -57,6 +65,8 @@ pub struct PlacerOptions {
     pub is_embedded: bool,
     /// Whether the cards open while a job runs. Its policy must ask for no particular engine.
     pub opens_late: bool,
+    /// `None` if the rates are not kept.
+    pub records: Option<&'static CardRecords>,
 }
 
 impl PlacerOptions {
@@ -83,6 +93,8 @@ pub struct Placer {
     board: Mutex<LaneBoard>,
     /// Wakes the replicas after the lanes were chosen anew.
     assigned: watch::Sender<()>,
+    /// While the cards are still to be opened, a task that is forecast to be long.
+    long_task: watch::Sender<Option<Arc<Task>>>,
 }
 
 impl Default for Placer {
@@ -94,13 +106,15 @@ impl Default for Placer {
 impl Placer {
     #[must_use]
     pub fn new(options: PlacerOptions) -> Self {
-        let board = Mutex::new(LaneBoard::new(options.prefers_cards, Instant::now()));
+        let mut board = LaneBoard::new(options.prefers_cards, Instant::now());
+        board.expects_cards = options.opens_late;
         Self {
             options,
             meter: CardMeter::default(),
             closed_cards: None,
-            board,
+            board: Mutex::new(board),
             assigned: watch::Sender::default(),
+            long_task: watch::Sender::default(),
         }
     }
 
@@ -110,7 +124,19 @@ impl Placer {
         Self { closed_cards, ..self }
     }
 
-    pub(crate) fn enter(self: &Arc<Self>, request: LaneRequest, gpus: &Arc<dyn Gpus>) -> LaneTicket {
+    /// Waits for a task that is worth opening the cards at once. Only for cards that [open late](PlacerOptions).
+    pub async fn long_task(&self) -> Option<Arc<Task>> {
+        self.long_task.subscribe().wait_for(Option::is_some).await.ok()?.clone()
+    }
+
+    /// Notes that the cards that open late have entered service or failed, so no task waits for them any longer.
+    pub fn stop_expecting_cards(&self, gpus: &dyn Gpus) {
+        self.change(gpus, |board| board.expects_cards = false);
+    }
+
+    pub(crate) fn enter(self: &Arc<Self>, mut request: LaneRequest, gpus: &Arc<dyn Gpus>) -> LaneTicket {
+        let records = self.options.records.filter(|_| self.board().expects_cards);
+        request.expected_card_step_s = records.and_then(|records| records.best_card_step_s(&request.routine));
         let number = self.change(&**gpus, |board| board.enter(request));
         LaneTicket { placer: Arc::clone(self), gpus: Arc::clone(gpus), number }
     }
@@ -131,13 +157,72 @@ impl Placer {
     /// Applies a change at the present time, and chooses the lanes anew.
     fn change<T>(&self, gpus: &dyn Gpus, change: impl FnOnce(&mut LaneBoard) -> T) -> T {
         let mut board = self.board();
-        board.advance(gpus.in_service(), Instant::now());
+        let cards = gpus.in_service();
+        for card in cards.iter().filter(|card| !gpus.is_open(card.unit)) {
+            board.note_closed(card.unit);
+        }
+        board.advance(cards, Instant::now());
         let value = change(&mut board);
+        if let Some(records) = self.options.records {
+            board.recall(|(routine, lane)| match lane {
+                ComputeLane::Cores => records.rate(routine, None),
+                ComputeLane::Card(card) => records.rate(routine, Some(&gpus.record_name(*card)?)),
+            });
+        }
         board.assign();
+        let measured = board.take_unrecorded();
         drop(board);
+        for rate in &measured {
+            self.record(gpus, rate);
+        }
         self.assigned.send_replace(());
         value
     }
+
+    fn record(&self, gpus: &dyn Gpus, rate: &NewRate) {
+        let Some(records) = self.options.records else { return };
+        let (routine, lane) = &rate.key;
+        match lane {
+            ComputeLane::Cores => records.add_rate(routine, None, rate.source, rate.step_s),
+            ComputeLane::Card(card) => {
+                if let Some(name) = gpus.record_name(*card) {
+                    records.add_rate(routine, Some(&name), rate.source, rate.step_s);
+                }
+            }
+        }
+    }
+
+    async fn run_probe(&self, probe: &Probe, order: ProbeOrder, task: Arc<Task>, formula: Formula) {
+        let gpus = &*probe.gpus;
+        let finding = async {
+            match order.kind {
+                ProbeKind::SampleCard(card) => ProbeFinding::Time(probe.card_s(card, &task, formula).await),
+                ProbeKind::SampleCores => ProbeFinding::Time(probe.sampled_cores_s(&task, formula).await),
+                ProbeKind::PrepareCard(card) => {
+                    let is_open = probe.prepare(card, Arc::clone(&task)).await;
+                    if is_open { ProbeFinding::Ready } else { ProbeFinding::Time(None) }
+                }
+            }
+        };
+        let finding = tokio::select! {
+            finding = finding => Some(finding),
+            () = released(gpus) => None,
+        };
+        match finding.filter(|_| !gpus.is_released()) {
+            Some(ProbeFinding::Time(task_s)) => {
+                debug!(probe = ?order.kind, task_s, cores_s = order.cores_s, "measured the time of a task");
+                self.change(gpus, |board| board.end_probe(order, task_s));
+            }
+            Some(ProbeFinding::Ready) => self.change(gpus, |board| board.end_preparation(order)),
+            None => self.board().cancel_probe(&order),
+        }
+    }
+}
+
+enum ProbeFinding {
+    /// The lane's time for the task, or `None` if it cannot compute it.
+    Time(Option<f64>),
+    Ready,
 }
 
 /// Waits until the cards are released.
@@ -161,39 +246,39 @@ impl LaneTicket {
         self.placer.board().lane(self.number)
     }
 
-    /// Waits until the replica's lane is no longer `lane`, but at most for [`REVIEW_INTERVAL`].
+    /// Waits until the replica's lane is no longer `lane` or late cards have opened, but at most for [`REVIEW_INTERVAL`].
     pub(crate) async fn wait_in(&self, lane: Option<ComputeLane>) {
+        let expected_cards = self.placer.board().expects_cards;
         let is_review_due = self.placer.board().now.elapsed() >= REVIEW_INTERVAL;
         if is_review_due {
             self.placer.change(&*self.gpus, |_| {});
         }
         let mut assigned = self.placer.assigned.subscribe();
-        drop(timeout(REVIEW_INTERVAL, assigned.wait_for(|()| self.lane() != lane)).await);
+        let has_changed = |(): &()| {
+            let board = self.placer.board();
+            board.lane(self.number) != lane || board.expects_cards != expected_cards
+        };
+        drop(timeout(REVIEW_INTERVAL, assigned.wait_for(has_changed)).await);
     }
 
     pub(crate) fn report_progress(&self, lane: ComputeLane, permille: u16) {
         self.placer.board().report_progress(self.number, lane, f64::from(permille) / 1000.0);
     }
 
-    /// Begins to measure the cards whose rate for `task` is wanted.
-    pub(crate) fn measure_cards(&self, task: &Arc<Task>, formula: Formula, threads: NonZeroUsize) {
+    /// Begins to open, prepare or measure the lanes that `task` wants.
+    #[expect(clippy::cast_precision_loss, reason = "an estimate")]
+    pub(crate) fn probe_lanes(&self, task: &Arc<Task>, formula: Formula, threads: NonZeroUsize) {
+        let board = self.placer.board();
+        let wants_cards = board.expects_cards && board.is_long(self.number, threads.get() as f64);
+        drop(board);
+        if wants_cards {
+            self.placer.long_task.send_replace(Some(Arc::clone(task)));
+        }
         for order in std::iter::from_fn(|| self.placer.board().begin_probe(self.number)) {
             let placer = Arc::clone(&self.placer);
-            let gpus = Arc::clone(&self.gpus);
             let task = Arc::clone(task);
-            task::spawn(async move {
-                let probe =
-                    Probe { gpus: Arc::clone(&gpus), card: order.card, cores_s: order.cores_s, threads };
-                let card_s = tokio::select! {
-                    card_s = probe.task_s(task, formula) => card_s,
-                    () = released(&*gpus) => None,
-                };
-                if gpus.is_released() {
-                    return placer.board().cancel_probe(&order);
-                }
-                debug!(card = %order.card, card_s, cores_s = order.cores_s, "measured the time of a task");
-                placer.change(&*gpus, |board| board.end_probe(order, card_s));
-            });
+            let probe = Probe { gpus: Arc::clone(&self.gpus), cores_s: order.cores_s, threads };
+            task::spawn(async move { placer.run_probe(&probe, order, task, formula).await });
         }
     }
 

@@ -1,4 +1,4 @@
-//! Measures a card with growing samples of a task. No lease waits for the samples, and their outcomes are dropped.
+//! Measures a lane with growing samples of a task. No lease waits for the samples, and their outcomes are dropped.
 
 use std::{
     num::NonZeroUsize,
@@ -17,8 +17,8 @@ use crate::machine::{
     memory,
 };
 
-/// A sample must keep the card busy this long, or the delay of its dispatches would hide its rate.
-const CARD_SAMPLE_S_MIN: f64 = 0.1;
+/// A sample must keep its lane busy this long, or delays such as those of dispatches would hide its rate.
+const SAMPLE_S_MIN: f64 = 0.1;
 /// Samples that the cores compute faster than this are skipped, because each may need a shader of its own.
 const CORES_SAMPLE_S_MIN: f64 = 0.000_2;
 /// Even the smallest sample of a scan may take hours, because a position can hold a whole range.
@@ -31,34 +31,33 @@ const DECISIVE_GAIN: f64 = 4.0;
 
 pub(super) struct Probe {
     pub(super) gpus: Arc<dyn Gpus>,
-    pub(super) card: Unit,
     /// The time that the cores take for the whole task.
     pub(super) cores_s: f64,
-    /// The threads for the host's part of decimals.
+    /// The threads of the cores, which also do the host's part of decimals.
     pub(super) threads: NonZeroUsize,
 }
 
 impl Probe {
     /// Returns the card's time for the task, or `None` if the card does not compute it.
-    pub(super) async fn task_s(self, whole: Arc<Task>, formula: Formula) -> Option<f64> {
+    pub(super) async fn card_s(&self, card: Unit, whole: &Task, formula: Formula) -> Option<f64> {
         let deadline = Instant::now() + PROBE_TIMEOUT;
         if whole.execution().is_long_arithmetic {
-            return self.decimals_s(&whole, formula, deadline).await;
+            return self.decimals_s(card, whole, formula, deadline).await;
         }
         let mut task_s = None;
-        for sample in self.samples(&whole, formula, CORES_SAMPLE_S_MIN) {
+        for sample in self.samples(whole, formula, CORES_SAMPLE_S_MIN) {
             let gpus = Arc::clone(&self.gpus);
             let run = move |control: &Control| {
                 // The first run compiles the shader, and finds the size of a dispatch.
-                gpus.run(self.card, &sample.task, control).ok()?;
+                gpus.run(card, &sample.task, control).ok()?;
                 let start = Instant::now();
-                let outcome = gpus.run(self.card, &sample.task, control).ok()?;
+                let outcome = gpus.run(card, &sample.task, control).ok()?;
                 Some((outcome, start.elapsed().as_secs_f64()))
             };
             let (outcome, elapsed_s) = until(deadline, run).await?;
             // A card that declines a short sample may take a longer one, since the first points are often unusual.
             task_s = outcome.map(|_| elapsed_s * sample.time_factor);
-            if elapsed_s >= CARD_SAMPLE_S_MIN {
+            if elapsed_s >= SAMPLE_S_MIN {
                 break;
             }
         }
@@ -66,15 +65,12 @@ impl Probe {
     }
 
     /// Delays and other load can only slow a sample down, so the best one counts.
-    async fn decimals_s(&self, whole: &Task, formula: Formula, deadline: Instant) -> Option<f64> {
-        let pool = rayon::ThreadPoolBuilder::new().num_threads(self.threads.get());
-        let pool = pool.start_handler(|_| system::priority::mark_computing_thread());
-        let host = Arc::new(pool.thread_name(|_| "probe".to_owned()).build().ok()?);
+    async fn decimals_s(&self, card: Unit, whole: &Task, formula: Formula, deadline: Instant) -> Option<f64> {
+        let host = Arc::new(self.start_threads()?);
         let mut best_s = None;
         for (earlier, sample) in self.samples(whole, formula, DECIMALS_CORES_S_MIN).into_iter().enumerate() {
             let gpus = Arc::clone(&self.gpus);
             let host = Arc::clone(&host);
-            let card = self.card;
             let bytes = memory_bytes(&sample.task, sample.formula, false, self.threads);
             let Ok(Some(reserved)) = memory::reserve_now(bytes, self.threads) else { break };
             let run = move |control: &Control| {
@@ -96,6 +92,41 @@ impl Probe {
             }
         }
         best_s
+    }
+
+    /// Returns the cores' time for the task. It does not rely on `cores_s`, which is in doubt.
+    pub(super) async fn sampled_cores_s(&self, whole: &Task, formula: Formula) -> Option<f64> {
+        let host = self.start_threads()?;
+        let samples = whole.samples(formula);
+        let threads = self.threads;
+        let run = move |control: &Control| {
+            let mut task_s = None;
+            for sample in samples {
+                let bytes = memory_bytes(&sample.task, sample.formula, false, threads);
+                let _reserved = memory::reserve_now(bytes, threads).ok()?;
+                let start = Instant::now();
+                host.install(|| run_on_cpu(&sample.task, sample.formula, control)).ok()?;
+                let elapsed_s = start.elapsed().as_secs_f64();
+                task_s = Some(elapsed_s * sample.time_factor);
+                if elapsed_s >= SAMPLE_S_MIN {
+                    break;
+                }
+            }
+            task_s
+        };
+        until(Instant::now() + PROBE_TIMEOUT, run).await
+    }
+
+    /// Opens the card, and runs the known answers for the task. Returns whether the card is open then.
+    pub(super) async fn prepare(&self, card: Unit, task: Arc<Task>) -> bool {
+        let gpus = Arc::clone(&self.gpus);
+        task::spawn_blocking(move || gpus.prepare(card, &task)).await.is_ok() && self.gpus.is_open(card)
+    }
+
+    fn start_threads(&self) -> Option<rayon::ThreadPool> {
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(self.threads.get());
+        let pool = pool.start_handler(|_| system::priority::mark_computing_thread());
+        pool.thread_name(|_| "probe".to_owned()).build().ok()
     }
 
     /// Returns the samples that take the cores at least `cores_s_min`, or else the whole task.

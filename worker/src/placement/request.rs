@@ -52,6 +52,8 @@ pub(crate) struct LaneRequest {
     pub(super) need: GpuNeed,
     /// The cards that are in quarantine, or have declined the task.
     pub(super) avoided: BTreeSet<Unit>,
+    /// The recorded seconds for a step on the fastest of the cards that are not listed or tested yet.
+    pub(super) expected_card_step_s: Option<f64>,
 }
 
 impl LaneRequest {
@@ -81,6 +83,7 @@ impl LaneRequest {
             work,
             need,
             avoided,
+            expected_card_step_s: None,
         }
     }
 }
@@ -102,6 +105,8 @@ pub(super) struct PlacedReplica {
     pub(super) lane: Option<ComputeLane>,
     /// Its part of the lane's time. The tasks in a lane get equal parts.
     pub(super) used_s: f64,
+    /// The time for which it has had no lane.
+    pub(super) waited_s: f64,
     /// From 0 to 1.
     pub(super) progress: f64,
     mobility: ReplicaMobility,
@@ -122,7 +127,14 @@ enum ReplicaMobility {
 
 impl PlacedReplica {
     pub(super) fn new(request: LaneRequest) -> Self {
-        Self { request, lane: None, used_s: 0.0, progress: 0.0, mobility: ReplicaMobility::Free }
+        Self {
+            request,
+            lane: None,
+            used_s: 0.0,
+            waited_s: 0.0,
+            progress: 0.0,
+            mobility: ReplicaMobility::Free,
+        }
     }
 
     pub(super) fn set_progress(&mut self, reached: f64) {

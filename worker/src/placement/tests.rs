@@ -8,12 +8,16 @@ use std::{
 use wire::{identity::SecretKey, ids::JobId, unit::Unit};
 
 use super::{
-    board::LaneBoard,
+    board::{LaneBoard, ProbeKind},
     is_card_faster,
     request::{CardTaskClass, ComputeLane, LaneRequest},
 };
-use crate::machine::gpus::{GpuNeed, ServingCard};
+use crate::machine::{
+    card_records::RecordedRate,
+    gpus::{GpuNeed, ServingCard},
+};
 
+const STEPS: f64 = 1000.0;
 const CORES: ComputeLane = ComputeLane::Cores;
 const FIRST: ComputeLane = ComputeLane::Card(Unit::Gpu(0));
 const SECOND: ComputeLane = ComputeLane::Card(Unit::Gpu(1));
@@ -28,6 +32,9 @@ struct ModelJob<'g> {
     opened_after_s: f64,
     /// Samples make a card seem this many times as fast as it is.
     sample_bias: f64,
+    /// The recorded times of a task: on the cores, and on a card.
+    recorded_s: Option<(f64, f64)>,
+    record_age: Duration,
     /// Each worker computes every task, and holds four leases.
     workers: u8,
     tasks: u64,
@@ -45,6 +52,8 @@ const RANGE: ModelJob<'_> = ModelJob {
     sharing_gain: 1.0,
     opened_after_s: 0.0,
     sample_bias: 1.0,
+    recorded_s: None,
+    record_age: Duration::ZERO,
     workers: 1,
     tasks: 40,
     task_s: 2.0,
@@ -67,7 +76,11 @@ struct ModelReplica {
 #[derive(Debug, Default)]
 struct ModelResult {
     virtual_s: f64,
+    /// How often a card was sampled.
     probes: u32,
+    preparations: u32,
+    /// The lane that worked first.
+    first_lane: Option<ComputeLane>,
     /// The lanes of each task's replicas, in the order in which they ended.
     lanes: BTreeMap<u64, Vec<ComputeLane>>,
 }
@@ -95,10 +108,11 @@ impl ModelJob<'_> {
             task: (JobId([0; 16]), index),
             worker: SecretKey::from_seed(&[worker; 32]).node_id(),
             routine: "a routine".into(),
-            steps: 1000.0,
+            steps: STEPS,
             work: self.work,
             need: self.need,
             avoided: BTreeSet::new(),
+            expected_card_step_s: self.recorded_s.map(|(_, card_s)| card_s / STEPS),
         }
     }
 
@@ -116,6 +130,7 @@ impl ModelJob<'_> {
         let mut leased: Vec<ModelReplica> = Vec::new();
         loop {
             let cards = if result.virtual_s < self.opened_after_s { Vec::new() } else { self.cards() };
+            board.expects_cards = cards.len() < self.gains.len();
             board.advance(cards, board.now + Duration::from_secs_f64(self.tick_s));
             for replica in leased.extract_if(.., |replica| replica.progress > 0.9999) {
                 let lane = replica.lane.expect("it has run");
@@ -132,9 +147,19 @@ impl ModelJob<'_> {
             if leased.is_empty() {
                 return result;
             }
+            board.recall(|(_, lane)| {
+                let (on_cores_s, on_card_s) = self.recorded_s?;
+                let task_s = if *lane == CORES { on_cores_s } else { on_card_s };
+                Some(RecordedRate { step_s: task_s / STEPS, age: self.record_age })
+            });
             board.assign();
             let busy: Vec<_> = leased.iter().filter_map(|replica| board.lane(replica.number)).collect();
-            assert!(!busy.is_empty() && result.virtual_s < 1000.0, "the job is stuck: {board:?}");
+            result.first_lane = result.first_lane.or(busy.first().copied());
+            let may_wait = self.recorded_s.is_some() && result.first_lane.is_none();
+            assert!(
+                (may_wait || !busy.is_empty()) && result.virtual_s < 1000.0,
+                "the job is stuck: {board:?}"
+            );
             for replica in &mut leased {
                 if replica.lane != board.lane(replica.number) {
                     replica.lane = board.lane(replica.number);
@@ -146,10 +171,19 @@ impl ModelJob<'_> {
                 let gain = if lane == CORES { self.sharing_gain } else { 1.0 };
                 replica.progress += self.tick_s / self.time_s(lane).max(shared_s / gain);
                 board.report_progress(replica.number, lane, replica.progress);
-                if let Some(order) = board.begin_probe(replica.number) {
-                    let probed_s = self.time_s(ComputeLane::Card(order.card));
-                    board.end_probe(order, Some(probed_s / self.sample_bias));
-                    result.probes += 1;
+            }
+            for replica in &leased {
+                let Some(order) = board.begin_probe(replica.number) else { continue };
+                match order.kind {
+                    ProbeKind::SampleCard(card) => {
+                        board.end_probe(order, Some(self.time_s(ComputeLane::Card(card)) / self.sample_bias));
+                        result.probes += 1;
+                    }
+                    ProbeKind::SampleCores => board.end_probe(order, Some(self.task_s)),
+                    ProbeKind::PrepareCard(_) => {
+                        board.end_preparation(order);
+                        result.preparations += 1;
+                    }
                 }
             }
             result.virtual_s += self.tick_s;
@@ -295,8 +329,88 @@ fn a_card_sums_the_series_of_an_audit_only_if_it_is_long_and_the_card_is_faster(
             Some(term_s * f64::from(u32::try_from(terms.end - terms.start).ok()?))
         }
     };
-    assert!(is_card_faster(5..1 << 26, at(1e-7), at(1e-8)));
-    assert!(!is_card_faster(5..1 << 26, at(1e-7), at(1e-6)));
-    assert!(!is_card_faster(5..1 << 26, at(1e-7), |_| None));
-    assert!(!is_card_faster(5..1 << 20, at(1e-7), |_| panic!("a short series waits for no card")));
+    assert!(is_card_faster(5..1 << 26, true, at(1e-7), at(1e-8)));
+    assert!(!is_card_faster(5..1 << 26, true, at(1e-7), at(1e-6)));
+    assert!(!is_card_faster(5..1 << 26, true, at(1e-7), |_| None));
+    assert!(!is_card_faster(5..1 << 20, true, at(1e-7), |_| panic!("a short series waits for no card")));
+    assert!(!is_card_faster(5..1 << 24, false, at(1e-7), |_| panic!("it is too short to open a card")));
+    assert!(is_card_faster(5..1 << 26, false, at(1e-7), at(1e-8)));
+}
+
+/// One task of 20 seconds, for a card that is ten times as fast as the cores, as the records say.
+const RECORDED: ModelJob<'_> =
+    ModelJob { gains: &[10.0], recorded_s: Some((20.0, 2.0)), opened_after_s: 0.5, workers: 1, ..DECIMALS };
+
+#[test]
+fn a_long_task_with_recorded_rates_begins_on_the_card_without_samples() {
+    let result = RECORDED.run();
+    assert_eq!((result.first_lane, result.probes, result.preparations), (Some(FIRST), 0, 1));
+}
+
+#[test]
+fn a_short_task_with_recorded_rates_neither_waits_for_a_card_nor_opens_it() {
+    let job = ModelJob { task_s: 0.2, recorded_s: Some((0.2, 0.02)), opened_after_s: 0.0, ..RECORDED };
+    let result = job.run();
+    assert_eq!((result.first_lane, result.probes, result.preparations), (Some(CORES), 0, 0));
+}
+
+#[test]
+fn the_cores_begin_if_a_recorded_card_does_not_open() {
+    let result = ModelJob { opened_after_s: f64::INFINITY, ..RECORDED }.run();
+    assert!(result.virtual_s < 23.5, "{result:?}");
+}
+
+#[test]
+fn a_slow_card_loses_its_task_whatever_the_records_say() {
+    for recorded_s in [(20.0, 2.0), (20.0, 1e-12), (1e6, 2.0), (1e6, 400.0)] {
+        let result = ModelJob { gains: &[0.05], recorded_s: Some(recorded_s), ..RECORDED }.run();
+        assert!(result.lanes[&0] == [CORES] && result.virtual_s < 26.0, "{recorded_s:?}: {result:?}");
+    }
+}
+
+#[test]
+fn a_fast_card_that_is_recorded_as_slow_gets_another_chance_in_a_long_job_or_after_an_hour() {
+    let job = ModelJob { task_s: 5.0, recorded_s: Some((5.0, 500.0)), ..RECORDED };
+    assert_eq!(job.run().probes, 0);
+    assert_eq!(ModelJob { record_age: Duration::from_hours(1), ..job }.run().lanes[&0], [FIRST]);
+    assert_eq!(ModelJob { task_s: 50.0, ..job }.run().lanes[&0], [FIRST]);
+}
+
+#[test]
+fn cores_that_are_recorded_as_fast_lose_their_task() {
+    assert_eq!(ModelJob { recorded_s: Some((1e-9, 2.0)), ..RECORDED }.run().lanes[&0], [FIRST]);
+}
+
+#[test]
+fn a_closed_card_gets_no_short_task_but_one_that_needs_it() {
+    for (need, lane) in [(GpuNeed::Optional, CORES), (GpuNeed::Required, FIRST)] {
+        let job = ModelJob { gains: &[10.0], need, ..RANGE };
+        let mut board = LaneBoard::new(false, Instant::now());
+        board.advance(job.cards(), board.now);
+        let earlier = board.enter(ModelJob { need: GpuNeed::Optional, ..job }.request(0, 0));
+        board.assign();
+        board.advance(job.cards(), board.now + Duration::from_millis(300));
+        board.assign();
+        let order = board.begin_probe(earlier).expect("the cores are busy");
+        board.end_probe(order, Some(0.03));
+        board.finish(earlier, CORES);
+        board.note_closed(Unit::Gpu(0));
+        let number = board.enter(job.request(0, 1));
+        board.assign();
+        assert_eq!(board.lane(number), Some(lane));
+        assert!(board.begin_probe(number).is_none());
+    }
+}
+
+#[test]
+fn only_long_decimals_are_forecast_to_be_long_without_a_record() {
+    for (work, steps, is_long) in [
+        (CardTaskClass::Decimals, 2e7, true),
+        (CardTaskClass::Decimals, 1e5, false),
+        (CardTaskClass::Kernel, 1e15, false),
+    ] {
+        let mut board = LaneBoard::new(false, Instant::now());
+        let number = board.enter(LaneRequest { steps, ..ModelJob { work, ..RANGE }.request(0, 0) });
+        assert_eq!(board.is_long(number, 16.0), is_long);
+    }
 }

@@ -37,6 +37,12 @@ pub fn shader_cache() -> PathBuf {
     cache().map_or_else(|| state("shaders"), |cache| cache.join("shaders"))
 }
 
+/// Returns the directory for the measured speed of the GPUs, such as `~/.cache/quorate/cards`, or `None` if the user has no
+/// home directory.
+pub fn card_records() -> Option<PathBuf> {
+    Some(cache()?.join("cards"))
+}
+
 fn cache() -> Option<PathBuf> {
     Some(choose_native_strategy().ok()?.cache_dir().join("quorate"))
 }

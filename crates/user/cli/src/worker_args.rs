@@ -31,6 +31,10 @@ pub struct WorkerArgs {
     pub gpu: Vec<String>,
     #[command(flatten)]
     pub preference: GpuPreferenceArgs,
+    /// How long a GPU stays open without work. The worker then closes it, so that it can sleep, and opens it again
+    /// for the next long job
+    #[arg(long, env = "QUORATE_GPU_IDLE", default_value = "3m", value_name = "DURATION", value_parser = parse_gpu_time)]
+    pub gpu_idle: Duration,
     /// The same as --prefer-gpu
     #[arg(long, hide = true, requires = "gpu")]
     pub gpu_always: bool,
@@ -109,14 +113,17 @@ pub struct GpuDrivingArgs {
     #[arg(long, env = "QUORATE_GENTLE_GPU")]
     pub gentle_gpu: bool,
     /// How long a GPU's driver may take to answer. After that it counts as hung, and its process is ended
-    #[arg(long, env = "QUORATE_GPU_TIMEOUT", default_value = GPU_TIMEOUT_DEFAULT, value_name = "DURATION", value_parser = parse_gpu_timeout)]
+    #[arg(long, env = "QUORATE_GPU_TIMEOUT", default_value = GPU_TIMEOUT_DEFAULT, value_name = "DURATION", value_parser = parse_gpu_time)]
     pub gpu_timeout: Duration,
+    /// Measure the GPUs anew, and neither read nor write the records of their speed in the user's cache directory
+    #[arg(long, env = "QUORATE_NO_GPU_RECORDS")]
+    pub no_gpu_records: bool,
 }
 
 /// A dispatch takes a tenth of a second, but a software adapter may share its cores with other work.
 const GPU_TIMEOUT_DEFAULT: &str = "2m";
 
-fn parse_gpu_timeout(text: &str) -> Result<Duration, String> {
+fn parse_gpu_time(text: &str) -> Result<Duration, String> {
     let timeout = humantime::parse_duration(text).map_err(|error| error.to_string())?;
     let is_in_range = (Duration::from_secs(1)..=Duration::from_hours(24)).contains(&timeout);
     if is_in_range { Ok(timeout) } else { Err("it must be from 1s to 24h".to_owned()) }
@@ -126,7 +133,8 @@ impl Default for GpuDrivingArgs {
     fn default() -> Self {
         Self {
             gentle_gpu: false,
-            gpu_timeout: parse_gpu_timeout(GPU_TIMEOUT_DEFAULT).expect("a valid default"),
+            no_gpu_records: false,
+            gpu_timeout: parse_gpu_time(GPU_TIMEOUT_DEFAULT).expect("a valid default"),
         }
     }
 }
@@ -135,7 +143,9 @@ impl GpuDrivingArgs {
     /// Returns the flags that give `worker` these settings.
     pub fn flags(self) -> impl Iterator<Item = String> {
         let timeout = format!("--gpu-timeout={}", humantime::format_duration(self.gpu_timeout));
-        self.gentle_gpu.then(|| "--gentle-gpu".to_owned()).into_iter().chain([timeout])
+        let switches =
+            [self.gentle_gpu.then_some("--gentle-gpu"), self.no_gpu_records.then_some("--no-gpu-records")];
+        switches.into_iter().flatten().map(str::to_owned).chain([timeout])
     }
 }
 

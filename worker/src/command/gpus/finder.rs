@@ -86,7 +86,7 @@ impl HeldCard {
         let mut recovering = None;
         let mut error = loop {
             let adapter = &self.slot.adapter;
-            let error = match self.slot.open(tested_at_once(adapter, admission)) {
+            let error = match self.slot.open(&tested_at_once(adapter, admission)) {
                 Ok(kernels) => {
                     return info!(
                         device = adapter.device_name, driver = adapter.driver, %kernels, unit = %self.unit(),
@@ -139,12 +139,13 @@ impl HeldCard {
     }
 }
 
-fn tested_at_once(adapter: &ListedAdapter, admission: Admission) -> &'static [KernelFamily] {
+fn tested_at_once(adapter: &ListedAdapter, admission: Admission) -> Vec<KernelFamily> {
     match admission {
-        Admission::AtOnce if adapter.is_hardware => &KernelFamily::ALL,
+        Admission::AtOnce if adapter.is_hardware => KernelFamily::ALL.to_vec(),
         // A software adapter compiles slowly, and gets the other work only on demand.
-        Admission::AtOnce => &[KernelFamily::HexDigits, KernelFamily::Ranges],
-        Admission::AtFirstUse => &[],
+        Admission::AtOnce => vec![KernelFamily::HexDigits, KernelFamily::Ranges],
+        Admission::AtFirstUse => Vec::new(),
+        Admission::Only(family) => vec![family],
     }
 }
 

@@ -54,6 +54,11 @@ impl ListedAdapter {
         }
     }
 
+    /// Names the card, its driver and the driver's version, for the records of its speed.
+    pub(super) fn record_name(&self) -> String {
+        format!("{} {:?} {}", self.device_name, self.identity.card, self.driver)
+    }
+
     /// Returns one adapter for each card, with the others as its reserves.
     fn by_card(adapters: &[GpuAdapter]) -> Vec<Self> {
         let mut cards: Vec<Self> = Vec::new();

@@ -25,7 +25,10 @@ use wire::{
     domain::Engine,
     unit::{Unit, UnitIdentity},
 };
-use worker::machine::gpus::{Gpus, ServingCard};
+use worker::machine::{
+    card_records::CardRecords,
+    gpus::{Gpus, ServingCard},
+};
 
 use super::{
     decimals::{DECIMALS, RemoteLongCard},
@@ -61,6 +64,8 @@ pub(crate) enum Admission {
     AtOnce,
     /// For a job that runs already, and needs only one of them.
     AtFirstUse,
+    /// For a job that is known to need this one.
+    Only(KernelFamily),
 }
 
 impl GpuPool {
@@ -91,7 +96,7 @@ impl GpuPool {
         self.has_opened.store(true, Ordering::Release);
     }
 
-    pub(super) fn options(&self) -> &GpuOptions {
+    pub(crate) fn options(&self) -> &GpuOptions {
         &self.options
     }
 
@@ -261,6 +266,14 @@ impl Gpus for GpuPool {
         Some(Box::new(RemoteLongCard::new(self.slot(card)?, channel, variant)))
     }
 
+    fn is_open(&self, card: Unit) -> bool {
+        self.slot(card).is_some_and(|slot| slot.is_open())
+    }
+
+    fn record_name(&self, card: Unit) -> Option<String> {
+        Some(self.slot(card)?.adapter.record_name())
+    }
+
     fn prepare(&self, card: Unit, task: &Task) {
         if let Some((slot, family)) = self.slot(card).zip(KernelFamily::of(task)) {
             slot.channel_for(family, &CardWork::Tasks(family));
@@ -272,7 +285,8 @@ impl Gpus for GpuPool {
             return Ok(());
         }
         self.slots().for_each(|slot| slot.mark_stale());
-        gpu::shader_cache::clear()
+        let records = self.options.records.map_or(Ok(()), CardRecords::clear);
+        gpu::shader_cache::clear().and(records)
     }
 
     fn release(&self) {

@@ -6,7 +6,7 @@ use std::{
     process::{Child, Command, ExitStatus},
     sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use cli::console::{StandardStream, for_child};
@@ -59,6 +59,8 @@ struct ProcessState {
     /// Why the worker ends the process.
     rejection: Option<CardFailure>,
     failure: Option<CardFailure>,
+    /// When a channel was last given back.
+    used_at: Option<Instant>,
     is_released: bool,
     is_reaped: bool,
 }
@@ -156,6 +158,13 @@ impl CardProcess {
 
     pub(super) fn is_reaped(&self) -> bool {
         self.state().is_reaped
+    }
+
+    /// Returns for how long no channel has been taken.
+    pub(super) fn idle_time(&self) -> Duration {
+        let state = self.state();
+        let is_idle = state.channels.iter().all(|channel| !channel.is_taken);
+        state.used_at.filter(|_| is_idle).map_or(Duration::ZERO, |used_at| used_at.elapsed())
     }
 
     /// Fails if the process must end: with `None` if it has died without a word.
@@ -372,7 +381,9 @@ impl Drop for CardChannel {
         if is_busy {
             self.write(&CardRequest::Cancel, &[]);
         }
-        let channel = &mut self.process.state().channels[self.number];
+        let mut state = self.process.state();
+        state.used_at = Some(Instant::now());
+        let channel = &mut state.channels[self.number];
         channel.is_taken = false;
         channel.replies.clear();
     }

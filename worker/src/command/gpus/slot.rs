@@ -1,6 +1,7 @@
 //! Keeps one card in service: starts its process, admits each family of kernels, and starts it again after a failure.
 //!
 //! A family must pass its known-answer tests in each process. A card that computed a wrong result never returns.
+//! A card stays in service while it is idle or released, but has no process then.
 
 use std::{
     collections::BTreeMap,
@@ -15,7 +16,7 @@ use gpu::{KernelFamily, Variant};
 use job::drill::MachineFault;
 use tokio::sync::watch;
 use tracing::{debug, info, warn};
-use worker::machine::gpus::ServingCard;
+use worker::machine::{card_records::CardRecords, gpus::ServingCard};
 
 use super::{
     failure::{CardFailure, CardWork, FailureCause, FailureMemory, UnfinishedWork},
@@ -29,6 +30,8 @@ const FIRST_REOPEN_DELAY: Duration = Duration::from_secs(1);
 const REOPEN_DELAY_MAX: Duration = Duration::from_secs(32);
 /// Earlier reopenings no longer count once a card has been in service this long.
 const FORGET_AFTER: Duration = Duration::from_hours(1);
+/// The thread that closes an idle card notices within this time that its process has ended.
+const IDLE_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct GpuOptions {
@@ -38,6 +41,10 @@ pub(crate) struct GpuOptions {
     pub(crate) threads: Option<NonZeroUsize>,
     /// Whether a card that fails is opened again. A command that measures a card reports the failure instead.
     pub(crate) reopens: bool,
+    /// The time without work after which a card is closed. `None` keeps it open.
+    pub(crate) idle_max: Option<Duration>,
+    /// `None` if the variants are timed anew.
+    pub(crate) records: Option<&'static CardRecords>,
 }
 
 #[derive(Debug)]
@@ -62,7 +69,7 @@ struct SlotState {
     retired_processes: Vec<Weak<CardProcess>>,
     /// The families that have passed their tests in `process`.
     admitted: BTreeMap<KernelFamily, Variant>,
-    /// The fastest first. Empty until they are timed.
+    /// The fastest first. Empty until they are timed, unless they are recorded.
     variants: Vec<Variant>,
     failures: FailureMemory,
     serves_since: Option<Instant>,
@@ -141,10 +148,15 @@ impl SlotState {
 
 impl GpuSlot {
     pub(crate) fn new(adapter: ListedAdapter, options: GpuOptions, changes: watch::Sender<()>) -> Arc<Self> {
+        let recorded = options.records.map(|records| records.variants(&adapter.record_name()));
+        let offered =
+            |name: &String| adapter.variants.iter().copied().find(|variant| variant.to_string() == *name);
+        let variants: Vec<_> = recorded.iter().flatten().filter_map(offered).collect();
+        let state = SlotState { variants, ..SlotState::default() };
         Arc::new(Self {
             adapter,
             options,
-            state: Mutex::default(),
+            state: Mutex::new(state),
             preparing: Mutex::default(),
             reclaimed: Condvar::new(),
             changes,
@@ -157,6 +169,10 @@ impl GpuSlot {
 
     pub(super) fn is_wrong(&self) -> bool {
         self.state().is_wrong
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.state().process.is_some()
     }
 
     /// Returns `None` if the card is out of service.
@@ -194,7 +210,7 @@ impl GpuSlot {
 
     fn enter_service(self: &Arc<Self>, at_once: &[KernelFamily]) -> Result<Variant, CardFailure> {
         let mut passed = None;
-        for family in KernelFamily::ALL {
+        for family in at_once.iter().copied().chain(KernelFamily::ALL) {
             if passed.is_none() || at_once.contains(&family) {
                 passed = passed.or(self.admit(family)?.map(|kernels| kernels.variant));
             }
@@ -231,9 +247,13 @@ impl GpuSlot {
             let next = state.next_preparation(family, &self.adapter.variants).filter(|_| !state.is_wrong);
             drop(state);
             let Some(work) = next else { return Ok(None) };
-            if let Err(failure) = self.prepare(&work)
-                && !self.state().bars(&work)
-            {
+            let Err(failure) = self.prepare(&work) else { continue };
+            let mut state = self.state();
+            // Only timing the variants again shows whether this one alone does not open.
+            if failure.cause == FailureCause::Unavailable {
+                state.variants.clear();
+            }
+            if !state.bars(&work) {
                 return Err(failure);
             }
         }
@@ -246,6 +266,12 @@ impl GpuSlot {
             let CardReply::Variants(variants) = channel.ask(&CardRequest::RankVariants)? else {
                 return Err(channel.unexpected());
             };
+            if let Some(records) = self.options.records {
+                records.set_variants(
+                    &self.adapter.record_name(),
+                    variants.iter().map(Variant::to_string).collect(),
+                );
+            }
             self.state().variants = variants;
             return Ok(());
         };
@@ -290,6 +316,7 @@ impl GpuSlot {
             CardProcess::start(&self.adapter.device_name, self.options.driving, Box::new(on_failure))?;
         state.process = Some(Arc::clone(&process));
         drop(state);
+        self.close_when_idle(&process);
         let selection = CardSelection {
             adapter: self.adapter.clone(),
             threads: self.options.threads,
@@ -297,6 +324,36 @@ impl GpuSlot {
         };
         process.main_channel(None).ask(&CardRequest::Select(selection.into()))?;
         Ok(process)
+    }
+
+    fn close_when_idle(self: &Arc<Self>, process: &Arc<CardProcess>) {
+        let Some(idle_max) = self.options.idle_max else { return };
+        let slot = Arc::downgrade(self);
+        let process = Arc::downgrade(process);
+        let check = move || slot.upgrade()?.close_if_idle(&*process.upgrade()?, idle_max);
+        let watch = move || {
+            while let Some(left) = check() {
+                thread::sleep(left.min(IDLE_CHECK_INTERVAL_MAX));
+            }
+        };
+        // Without the thread, the card only stays open.
+        let _ = thread::Builder::new().name("card-idle".to_owned()).spawn(watch);
+    }
+
+    /// Returns the time after which to ask again, or `None` if `process` is not the card's any more.
+    fn close_if_idle(&self, process: &CardProcess, idle_max: Duration) -> Option<Duration> {
+        let left = idle_max.saturating_sub(process.idle_time());
+        let mut state = self.state();
+        if !state.runs(process) {
+            return None;
+        }
+        if !left.is_zero() {
+            return Some(left);
+        }
+        state.retire_process();
+        drop(state);
+        info!(device = self.adapter.device_name, "a GPU is idle, and is closed until it has work");
+        None
     }
 
     fn unavailable(&self, predicate: &str) -> CardFailure {
