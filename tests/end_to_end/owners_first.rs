@@ -15,6 +15,7 @@ use quorate_tests::{
 };
 
 const NICEST: i32 = 19;
+const SESSION_NICE: i32 = 15;
 const ALONE: &str = "[policy]\ntolerate = 0\n";
 
 fn spec(name: &str) -> WorkerSpec<'_> {
@@ -112,13 +113,13 @@ fn a_session_yields_while_only_its_worker_computes_in_it() {
     let await_nice = |expected: i32| until(|| session_nice(&folder), |nice| *nice == Some(expected));
     assert_eq!(session_nice(&folder), Some(0));
     submit_endless(&cluster);
-    await_nice(NICEST);
+    await_nice(SESSION_NICE);
 
     fs::write(&busy, "").expect("room");
     shell.signal("USR1");
     await_nice(0);
     fs::remove_file(&busy).expect("it exists");
-    await_nice(NICEST);
+    await_nice(SESSION_NICE);
 
     abandon_endless(&cluster);
     await_nice(0);

@@ -11,7 +11,7 @@ pub fn begin_own() {
     native::begin_own();
 }
 
-/// Keeps the session at the lowest priority while no other program runs in it. The session gets its priority back when this
+/// Keeps the session at a low priority while no other program runs in it. The session gets its priority back when this
 /// is dropped.
 #[derive(Debug, Default)]
 pub struct LowSession(native::LowSession);

@@ -2,11 +2,14 @@
 
 use std::{fs, thread, time::Duration};
 
-use rustix::process::{Pid, getpid, getsid, setsid};
+use rustix::process::setsid;
 
 use super::priority::NICEST;
 
 const AUTOGROUP: &str = "/proc/self/autogroup";
+/// The session then has 3.5 % of the weight of another. The threads that must answer in time share that weight, and with less
+/// they would wait for seconds on a busy machine.
+const SESSION_NICE: i32 = 15;
 /// Linux takes one change in this time from all unprivileged processes together.
 const CHANGE_INTERVAL: Duration = Duration::from_millis(100);
 const RESTORE_ATTEMPTS_MAX: u32 = 10;
@@ -27,7 +30,7 @@ impl LowSession {
         let Some(nice) = session_nice() else { return };
         if has_other_programs() {
             self.restore();
-        } else if (0..NICEST).contains(&nice) && set_session_nice(NICEST) {
+        } else if (0..SESSION_NICE).contains(&nice) && set_session_nice(SESSION_NICE) {
             // Only root could restore a negative value.
             self.own_nice = Some(nice);
         }
@@ -59,14 +62,22 @@ fn set_session_nice(nice: i32) -> bool {
     fs::write(AUTOGROUP, nice.to_string()).is_ok()
 }
 
+/// Returns `None` if the process is gone, or if its session began in the kernel or outside this container. rustix would take
+/// the 0 that Linux returns then for an id.
+fn session_of(process: u32) -> Option<i32> {
+    // SAFETY: the call has no preconditions.
+    Some(unsafe { libc::getsid(process.cast_signed()) }).filter(|session| *session > 0)
+}
+
 /// Returns whether the session has a process that would suffer from a low priority.
 fn has_other_programs() -> bool {
-    let (Ok(session), Ok(entries)) = (getsid(None), fs::read_dir("/proc")) else { return true };
+    let own = std::process::id();
+    let (Some(session), Ok(entries)) = (session_of(own), fs::read_dir("/proc")) else { return true };
     entries
         .flatten()
-        .filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?))
-        .filter(|process| *process != getpid() && getsid(Some(*process)) == Ok(session))
-        .filter_map(|process| fs::read(format!("/proc/{}/stat", process.as_raw_pid())).ok())
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .filter(|process| *process != own && session_of(*process) == Some(session))
+        .filter_map(|process| fs::read(format!("/proc/{process}/stat")).ok())
         .any(|stat| needs_priority(&String::from_utf8_lossy(&stat)))
 }
 
