@@ -33,7 +33,6 @@ use worker::{
 use crate::gateway::Gateway;
 
 const RANGE: &str = "for n in 1..=5000: n^2 % 4 < 2";
-const PREFERRED: PlacerOptions = PlacerOptions { prefers_cards: true, is_embedded: false, opens_late: false };
 const ALONE: &str = "[policy]\nquorum = 1\nreplicas = 1";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -145,6 +144,10 @@ impl CardCluster {
     }
 }
 
+fn preferred() -> PlacerOptions {
+    PlacerOptions { prefers_cards: true, ..PlacerOptions::default() }
+}
+
 fn line_on_cards(printed: &str) -> Option<String> {
     assert!(printed.contains("worth: "), "{printed}");
     let mut lines = printed.lines().filter_map(|line| line.strip_prefix("cards: "));
@@ -160,7 +163,7 @@ fn idle(reason: &str) -> Option<String> {
 
 #[test]
 fn every_form_of_a_result_has_the_same_line_on_the_cards_ballots() {
-    let mut cards = CardCluster::start(1, "Acme <9>", CardConduct::Right, PREFERRED);
+    let mut cards = CardCluster::start(1, "Acme <9>", CardConduct::Right, preferred());
     let line = cards.submit("for n in 1..=80000: n^2 % 4 < 2", &format!("tasks = 8\n{ALONE}"));
     let expected = "8 of 8 ballots, in 8 of 8 tasks, came from a card: 8 from embedded-1 (Acme <9>; 75 % of their work).";
     assert_eq!(line.as_deref(), Some(expected));
@@ -187,7 +190,7 @@ fn every_form_of_a_result_has_the_same_line_on_the_cards_ballots() {
 
 #[test]
 fn a_large_fleet_takes_one_short_line() {
-    let cards = CardCluster::start(6, "Acme", CardConduct::Right, PREFERRED);
+    let cards = CardCluster::start(6, "Acme", CardConduct::Right, preferred());
     let line = cards.submit(RANGE, "tasks = 1\n[policy]\nquorum = 6\nreplicas = 6").expect("a line");
     assert!(line.starts_with("6 of 6 ballots came from a card: 1 from embedded-"), "{line}");
     assert!(line.ends_with("(Acme; 75 % of its work) and 3 from others."), "{line}");
@@ -195,7 +198,7 @@ fn a_large_fleet_takes_one_short_line() {
 
 #[test]
 fn an_outvoted_card_is_called_so() {
-    let mut cards = CardCluster::start(1, "Acme", CardConduct::Wrong, PREFERRED);
+    let mut cards = CardCluster::start(1, "Acme", CardConduct::Wrong, preferred());
     let _others = cards.cluster.honest_workers(&["bea", "cy"]);
     let line = cards.submit(RANGE, "tasks = 1\n[policy]\nelectorate = \"all\"").expect("a line");
     assert!(line.starts_with("1 of 3 ballots came from a card: 1 from embedded-1 (Acme; "), "{line}");
@@ -204,7 +207,7 @@ fn an_outvoted_card_is_called_so() {
 
 #[test]
 fn a_software_adapter_is_not_called_a_card() {
-    let cards = CardCluster::start(2, "llvmpipe, Mesa", CardConduct::Right, PREFERRED);
+    let cards = CardCluster::start(2, "llvmpipe, Mesa", CardConduct::Right, preferred());
     let line = cards.line_of(&["ask", RANGE]).expect("a line");
     assert!(line.starts_with("2 of 2 ballots came from a software adapter, which is no card: "), "{line}");
     assert_eq!(cards.line_of(&["ask", "2 + 2 == 4"]), None);
@@ -234,7 +237,7 @@ fn a_card_that_fails_is_named_as_the_reason() {
         (CardConduct::Declines, "could not compute the tasks"),
         (CardConduct::OutOfService, "was out of service, or had failed to open"),
     ] {
-        let cards = CardCluster::start(1, "Acme", conduct, PREFERRED);
+        let cards = CardCluster::start(1, "Acme", conduct, preferred());
         assert_eq!(cards.submit(RANGE, ALONE), idle(&format!("the card of embedded-1 {trouble}")));
     }
 }
