@@ -18,6 +18,8 @@ const MEGABYTE: u64 = 1_000_000;
 const INSTALLED_MB: u64 = 16_000;
 const RESERVE_MB: u64 = 1600;
 const HELD: &str = "while other programs use the rest";
+/// A much shorter value is a light task, which reserves nothing.
+const HEAVY_DECIMALS: u64 = 400_000;
 /// Its numbers need more than 1 GiB of a card.
 const LONG_DECIMALS: u64 = 150_000_000;
 
@@ -117,7 +119,7 @@ fn a_worker_offers_no_more_than_its_bound_and_leaves_a_larger_task_to_others() {
     let machine = OwnersMachine::with_free(INSTALLED_MB);
     let mut small = machine.start_worker(&cluster, &["--memory", "30MB"]);
     assert!((1..=30).contains(&offered_mb(&cluster)));
-    let submitted = cluster.submit(&cluster.job_file("pi", &pi(400_000)));
+    let submitted = cluster.submit(&cluster.job_file("pi", &pi(HEAVY_DECIMALS)));
     let refused = small.wait_for("cannot run a replica");
     assert!(refused.contains("its --memory is 30.0 MB"), "{refused}");
     let _large = cluster.honest_workers(&["bea"]);
@@ -130,7 +132,7 @@ fn a_task_waits_while_the_owner_holds_its_memory_from_the_workers_start() {
     let machine = OwnersMachine::with_free(RESERVE_MB);
     let mut worker = machine.start_worker(&cluster, &[]);
     assert!((2000..=INSTALLED_MB - RESERVE_MB).contains(&offered_mb(&cluster)));
-    let job = cluster.job_file("pi", &pi(10_000));
+    let job = cluster.job_file("pi", &pi(HEAVY_DECIMALS));
     let submitted = cluster.submit(&job);
     let refused = worker.wait_for("cannot run a replica");
     assert!(refused.contains(HELD), "{refused}");
@@ -147,7 +149,7 @@ fn a_bound_of_the_whole_machine_leaves_no_reserve() {
     let machine = OwnersMachine::with_free(RESERVE_MB / 4);
     let _worker = machine.start_worker(&cluster, &["--memory", "1TB"]);
     assert!(offered_mb(&cluster) <= INSTALLED_MB);
-    assert_accepted(cluster.submit(&cluster.job_file("pi", &pi(10_000))));
+    assert_accepted(cluster.submit(&cluster.job_file("pi", &pi(HEAVY_DECIMALS))));
 }
 
 #[test]
