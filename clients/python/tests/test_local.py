@@ -71,8 +71,8 @@ class Local(unittest.TestCase):
         home = self.folder / "home"
         home.mkdir()
         settings = {"QUORATE_PROGRAMS": str(programs), "HOME": str(home), "QUORATE_STATE_HOME": str(home / "state")}
-        with mock.patch.dict(os.environ, settings), Cluster(workers=1) as local:
-            self.assertEqual(len(local.workers()), 1)
+        with mock.patch.dict(os.environ, settings), Cluster(workers=2) as local:
+            self.assertTrue(local.ask("1 == 1"))
         self.assertEqual([path.name for path in home.iterdir() if path.name != ".cache"], [])
 
     def test_values_exceptions_and_limits(self):
