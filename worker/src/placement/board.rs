@@ -209,11 +209,13 @@ impl LaneBoard {
             return IdleCardCause::Unknown;
         };
         let step_s = |lane| self.rates.step_s(&(Arc::clone(&request.routine), lane));
+        let is_cold = |unit| self.rates.is_cold(&(Arc::clone(&request.routine), ComputeLane::Card(unit)));
         let cause =
             |card: &ServingCard| match (step_s(ComputeLane::Card(card.unit)), step_s(ComputeLane::Cores)) {
                 _ if request.avoided.contains(&card.unit) => IdleCardCause::Declined,
                 (Some(card_s), _) if card_s.is_infinite() => IdleCardCause::Declined,
                 (Some(card_s), Some(cores_s)) if card_s >= cores_s => IdleCardCause::CoresFaster,
+                (Some(_), _) if is_cold(card.unit) => IdleCardCause::NotOpen,
                 (Some(_), Some(_)) => IdleCardCause::CoresAhead,
                 _ => IdleCardCause::NotTimed,
             };
