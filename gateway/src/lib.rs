@@ -26,10 +26,13 @@ mod request;
 mod results;
 mod top;
 
-use std::{fs, net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc, time::Duration};
+use std::{net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc, time::Duration};
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use cli::{interrupted, paths};
+use cli::{
+    interrupted, paths,
+    replace_file::{FileSync, replace_file},
+};
 use client::{
     LiveTarget,
     exit::CommandError,
@@ -125,6 +128,7 @@ enum GatewayCommand {
 pub fn run(version: &'static str) -> ExitCode {
     let matches = GatewayArguments::command().version(version).get_matches();
     let arguments = GatewayArguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    system::files::survive_long_files();
     paths::keep_temporary_files_on_disk();
     if arguments.command.is_none() {
         cli::console::decouple(cli::console::ConsoleUse::Node);
@@ -175,8 +179,15 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
         [(GATEWAY_READING_ADDRESS_FILE, Rights::Reading), (GATEWAY_ADDRESS_FILE, Rights::All)]
     {
         let path = folder.join(file);
-        if let Err(source) = fs::write(&path, page(rights)) {
-            return Err(CommandError::File { action: "write", path, source });
+        match replace_file(&path, page(rights).as_bytes(), FileSync::Never) {
+            Ok(()) => {}
+            Err(error) if system::files::is_no_room(&error) => {
+                eprintln!(
+                    "warning: `coordinator open` will not find this gateway: cannot write {}: {error}",
+                    path.display()
+                );
+            }
+            Err(source) => return Err(CommandError::File { action: "write", path, source }),
         }
     }
     let shutdown = shutdown_requested(attached).boxed().shared();

@@ -102,7 +102,9 @@ impl<'s> CacheEntry<'s> {
 impl EntryLock<'_> {
     pub(crate) fn write(mut self, code: &[u8]) -> io::Result<()> {
         let settings = self.entry.settings;
-        if (code.len() + OUT_LEN) as u64 > settings.room_bytes {
+        // A write beyond `ulimit -f` would end the sandbox with a signal.
+        let file_bytes_max = rustix::process::getrlimit(rustix::process::Resource::Fsize).current;
+        if (code.len() + OUT_LEN) as u64 > settings.room_bytes.min(file_bytes_max.unwrap_or(u64::MAX)) {
             return Err(io::Error::other(format!("{} bytes of machine code exceed its room", code.len())));
         }
         self.partial.set_len(0)?;

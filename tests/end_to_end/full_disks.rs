@@ -23,7 +23,7 @@ use crate::{
 const MIB: u64 = 1 << 20;
 /// What new work must leave free on a [`SmallDisk`].
 const RESERVE_BYTES: u64 = 16 * MIB;
-const REFUSED: &str = "new work refused";
+pub(crate) const REFUSED: &str = "new work refused";
 
 /// A file system of 64 MiB.
 pub(crate) struct SmallDisk(PathBuf);
@@ -71,7 +71,7 @@ fn cluster_on_a_small_disk() -> Option<(Cluster, SmallDisk)> {
     Some((cluster, disk))
 }
 
-fn status(cluster: &Cluster) -> String {
+pub(crate) fn status(cluster: &Cluster) -> String {
     printed(&cluster.run_client(&["status"]))
 }
 
@@ -92,7 +92,7 @@ fn assert_names_the_remedy(output: &Output) {
 }
 
 /// Sends one batch of 640 kB.
-fn overwrite(owner: &HttpParticipant<'_>, epoch: u64, sequence: u64) -> GatewayResponse {
+pub(crate) fn overwrite(owner: &HttpParticipant<'_>, epoch: u64, sequence: u64) -> GatewayResponse {
     let values: Vec<_> =
         (0..40).map(|key| (format!("world/{key}"), noise(100 * sequence + key, 16_000))).collect();
     let writes: Vec<_> =

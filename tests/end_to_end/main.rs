@@ -70,6 +70,7 @@ mod program_warnings;
 mod programs;
 mod publishing;
 mod questions;
+mod quotas;
 mod ranges;
 mod reconnects;
 mod recovery;

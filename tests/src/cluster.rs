@@ -103,8 +103,15 @@ impl Cluster {
     /// # Panics
     /// If the coordinator does not start.
     pub fn crash_coordinator(&mut self) {
+        self.crash_coordinator_with_variables(&[]);
+    }
+
+    /// Like [`Cluster::crash_coordinator`], with environment variables for the new start.
+    pub fn crash_coordinator_with_variables(&mut self, variables: &[(&str, &OsStr)]) {
         self.coordinator.kill();
-        (self.coordinator, _) = serve(self.folder.path(), STATE, &self.address, &[]);
+        let mut serve = serve_command(self.folder.path(), STATE, &self.address);
+        serve.envs(variables.iter().copied());
+        (self.coordinator, _) = start_serving(serve);
     }
 
     /// Stops the coordinator, and starts another at the same address with the state directory `state`.

@@ -24,7 +24,7 @@ use std::{
 };
 
 use cli::byte_size::ByteSize;
-use system::files::{DiskSpace, disk_space};
+use system::files::{DiskSpace, disk_space, is_no_room};
 use tracing::{debug, warn};
 
 /// The folder of the answers, in the state directory.
@@ -337,8 +337,9 @@ impl Drop for RoomHold {
     }
 }
 
+/// No deletion lets a file exceed the limit on its size.
 fn is_full(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+    is_no_room(error) && error.kind() != io::ErrorKind::FileTooLarge
 }
 
 fn whole_blocks(bytes: u64) -> u64 {

@@ -20,13 +20,13 @@ use crate::{
         GROUP_DIR, LEFT_DIR,
         recovery::{GENERATIONS_FILE, LAST_START_FILE, returning::KEPT_DIR},
     },
-    server::{room::ballast::BALLAST_FILE, state},
+    server::state,
 };
 
 /// Files that are not copied directly: the backup holds their content in another form, or they belong to the
 /// running process or to this machine. Without the member key and the generations, a restored backup can stop no cluster.
 const EXCLUDED: [&str; 14] = [
-    BALLAST_FILE,
+    ledger::BALLAST_FILE,
     ledger::ARCHIVE_DIR,
     ledger::FETCHED_DIR,
     DATABASE_FILE,

@@ -70,9 +70,10 @@ fn room_text(disk: &DiskFigures) -> String {
         bytes => format!(" ({} of it free for new entries)", ByteSize(bytes)),
     };
     format!(
-        "the ledger takes {}{reusable}, and {} of room is left",
+        "the ledger takes {}{reusable}, and {} of room is left{}",
         ByteSize(disk.ledger_bytes),
-        ByteSize(disk.room_bytes())
+        ByteSize(disk.room_bytes()),
+        disk.limit.qualifier()
     )
 }
 

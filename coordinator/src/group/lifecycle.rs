@@ -122,6 +122,10 @@ pub(super) fn start(
     let state_dir = config.state_dir.clone();
     let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
     let address = listener.local_address();
+    if let Some(ballast) = disk.reader().ballast() {
+        let stop = stop.clone();
+        ballast.wait_while(move || !stop.is_cancelled());
+    }
     let (join_sender, join_requests) = mpsc::channel(1);
     let (role, published) = watch::channel(CoordinatorRole::default());
     let tcp =

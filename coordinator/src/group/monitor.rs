@@ -11,7 +11,7 @@ use std::{
 };
 
 use group::{Group, Member};
-use ledger::{LedgerError, LedgerReader, unix_now_ms};
+use ledger::{Ballast, LedgerError, LedgerReader, unix_now_ms};
 use tokio::{
     sync::{oneshot, watch},
     task::JoinSet,
@@ -35,8 +35,8 @@ use crate::server::{
     history::KnownEntries,
     member_group::MemberGroup,
     room::{
-        ballast,
-        measure::{PageCount, disk_figures},
+        ballast::BallastKeeper,
+        measure::{PageCount, within_file_limit},
     },
 };
 
@@ -201,15 +201,21 @@ async fn measure_locally(service: &MemberService) {
 
 /// Measures the disk, and shows the gate this disk and those of the other voters.
 async fn measure_disk(service: &MemberService, state_dir: &Path, reusable_bytes: &AtomicU64) {
+    let ballast =
+        service.disk.reader().ballast().cloned().unwrap_or_else(|| Arc::new(Ballast::of(state_dir)));
+    let mut shortage = ballast.shortage();
+    let mut keeper = BallastKeeper::default();
     loop {
         let state_dir = state_dir.to_owned();
+        let ballast = Arc::clone(&ballast);
+        let reusable_bytes = reusable_bytes.load(Ordering::Relaxed);
+        let before = *shortage.borrow();
         let measured = task::spawn_blocking(move || {
-            ballast::adjust(&state_dir, disk_figures(&state_dir)?);
-            disk_figures(&state_dir)
+            let disk = keeper.measure(&ballast, &state_dir);
+            (disk.map(|disk| within_file_limit(DiskFigures { reusable_bytes, ..disk }, &state_dir)), keeper)
         });
-        let disk = measured.await.ok().flatten();
-        let disk =
-            disk.map(|disk| DiskFigures { reusable_bytes: reusable_bytes.load(Ordering::Relaxed), ..disk });
+        let disk;
+        (disk, keeper) = measured.await.unwrap_or_default();
         let others = service.group().map(|group| other_members(&group)).unwrap_or_default();
         let mut disks = service.health.borrow().member_disks.clone();
         disks.retain(|address, _| others.iter().any(|member| member.votes && member.address == *address));
@@ -221,7 +227,9 @@ async fn measure_disk(service: &MemberService, state_dir: &Path, reusable_bytes:
             health.free_disk_bytes = disk.map(|disk| disk.free_bytes);
             health.work_refused = service.room().check().err().map(|cause| cause.to_string());
         });
-        sleep(PERIOD).await;
+        // The gate closes at once when a write finds no room, because further work would use up the ballast.
+        let has_met_limit = shortage.wait_for(|now| now.has_grown_since(before));
+        let _ = timeout(PERIOD, has_met_limit).await;
     }
 }
 

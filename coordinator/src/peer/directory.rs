@@ -245,7 +245,7 @@ fn delete_coordinator_files(state_dir: &Path) -> io::Result<()> {
         JOURNAL_FILE,
         GENERATIONS_FILE,
         state::ADDRESS_FILE,
-        ballast::BALLAST_FILE,
+        ledger::BALLAST_FILE,
     ];
     let unfinished_key = format!(".{KEY_FILE}.");
     delete_files(state_dir, &|name| {

@@ -601,12 +601,16 @@ async fn submit(
         }
         // A job that is submitted again after a broken connection needs no room.
         let is_stored = shared.ledger.files().store().is_held(&digest);
-        let _claim = if is_stored { None } else { Some(shared.claim_upload(text.len()).await?) };
+        let mut claim = if is_stored { None } else { Some(shared.claim_upload(text.len()).await?) };
         let files = shared.ledger.files().clone();
         // The file can be 256 MiB, so share the buffer instead of copying it.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));
         let put = task::spawn_blocking(move || files.put(digest, bytes)).await;
-        put.map_err(|_| ClientRequestError::Stopping)?.map_err(RequestRefusal::FileNotStored)?;
+        put.map_err(|_| ClientRequestError::Stopping)?.map_err(|error| {
+            let no_room =
+                claim.as_mut().zip(error.as_io()).and_then(|(claim, error)| claim.note_failure(error));
+            no_room.map_or_else(|| RequestRefusal::FileNotStored(error), RequestRefusal::NoRoom)
+        })?;
         shared.outcomes.replicate(BlobName::AttachedFile(digest)).await;
     }
     let file = submission.submitted.file;

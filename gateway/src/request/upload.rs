@@ -154,6 +154,8 @@ impl Upload {
             file.write_all(&chunk).await.map_err(failed)?;
         }
         file.flush().await.map_err(failed)?;
+        // NFS may report a quota only now, and has then lost a part of the file.
+        file.sync_data().await.map_err(failed)?;
         self.files.names.push((field.to_owned(), name));
         Ok(())
     }
@@ -206,6 +208,13 @@ fn cannot_store(name: &str, error: &io::Error) -> ApiError {
     match error.kind() {
         AlreadyExists | NotADirectory => refusal(format!("the name {name} occurs twice in the form")),
         InvalidFilename | InvalidInput => refusal(format!("{name} is not a valid name for a file")),
+        _ if system::files::is_no_room(error) => ApiError::new(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            format!(
+                "the gateway cannot store {name}: {error}; free some space in its TMPDIR, or name another"
+            ),
+        )
+        .with_code(wire::refusal::RefusalCode::NoRoom),
         _ => ApiError::new(
             StatusCode::INTERNAL_SERVER_ERROR,
             format!("the gateway cannot store {name}: {error}"),

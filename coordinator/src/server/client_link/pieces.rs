@@ -23,7 +23,7 @@ pub(super) async fn receive(
 ) -> Result<Response, ClientRequestError> {
     let _permit = shared.long_files.acquire().await.map_err(|_| ClientRequestError::Stopping)?;
     let bytes = receive_file(stream, "piece", length_bytes, PIECE_BYTES_MAX as u64).await?;
-    let _claim = shared.claim_upload(bytes.len()).await?;
+    let mut claim = shared.claim_upload(bytes.len()).await?;
     let files = shared.ledger.files().clone();
     let cache = Arc::clone(&shared.pieces);
     let stored = task::spawn_blocking(move || {
@@ -33,8 +33,11 @@ pub(super) async fn receive(
             held
         })
     });
-    let _held =
-        stored.await.map_err(|_| ClientRequestError::Stopping)?.map_err(RequestRefusal::PieceNotStored)?;
+    let _held = stored.await.map_err(|_| ClientRequestError::Stopping)?.map_err(|error| {
+        let no_room =
+            error.as_io().and_then(|error| claim.note_failure(error)).inspect(|_| shared.pieces.clear());
+        no_room.map_or_else(|| RequestRefusal::PieceNotStored(error), RequestRefusal::NoRoom)
+    })?;
     shared.outcomes.replicate(BlobName::AttachedFile(digest)).await;
     // Only now may a job count on the piece.
     shared.pieces.touch(digest);

@@ -43,6 +43,9 @@ impl Core {
         let mut claim = self.room.gate.empty_claim();
         background.spawn(async move {
             let result = fetch.run(is_stored, witness, &mut claim).await;
+            if let Some(error) = result.as_ref().err().and_then(WorkerFetchError::disk_error) {
+                claim.note_failure(error);
+            }
             if let Some(length_bytes) = claim.denied_bytes() {
                 let subject = FetchSubject::Evidence { order, witness };
                 return Some(CoreEvent::FetchPostponed(PostponedFetch { job, index, subject, length_bytes }));

@@ -39,6 +39,9 @@ impl Core {
                 }
                 None => Err(WorkerFetchError::NotConnected),
             };
+            if let Some(error) = result.as_ref().err().and_then(WorkerFetchError::disk_error) {
+                claim.note_failure(error);
+            }
             if let Some(length_bytes) = claim.denied_bytes() {
                 let subject = FetchSubject::Outcome { worker, digest };
                 return Some(CoreEvent::FetchPostponed(PostponedFetch { job, index, subject, length_bytes }));

@@ -22,6 +22,18 @@ pub enum WorkerFetchError {
     Thread(#[from] JoinError),
 }
 
+impl WorkerFetchError {
+    /// Returns the error of the coordinator's own disk, for which the worker is not to blame.
+    pub(super) fn disk_error(&self) -> Option<&io::Error> {
+        match self {
+            Self::Transfer(SpoolError::Disk(error))
+            | Self::OutcomeNotStored(error)
+            | Self::WitnessNotStored(error) => Some(error),
+            Self::NotConnected | Self::Transfer(_) | Self::Thread(_) => None,
+        }
+    }
+}
+
 /// Why it is unknown whether a job has another stage.
 #[derive(Debug, thiserror::Error)]
 pub enum NextStageError {

@@ -1,60 +1,107 @@
-//! Holds some space in a file without content, and gives it up when another program has filled the disk.
+//! Sizes the ledger's [`Ballast`], and learns from it what a quota has left. Every call blocks on the disk.
 //!
-//! A running coordinator gives up one half. The other program may take that too, so the second half waits for the next
-//! start. Every call blocks on the disk.
+//! When another program has filled the disk, a running coordinator gives up one half. The other program may take that
+//! too, so the second half waits for the ledger's own writes and for the next start.
 
 use std::{
-    fs::{self, File},
     io,
     path::Path,
+    time::{Duration, Instant},
 };
 
-use tracing::{debug, warn};
-use wire::disk::DiskFigures;
+use ledger::Ballast;
+use system::files::file_bytes_max;
+use tracing::warn;
+use wire::disk::{DiskFigures, RoomLimit};
 
 use super::measure::disk_figures;
 
-pub(crate) const BALLAST_FILE: &str = "ledger.ballast";
 /// Half of this holds the entries of a full journal.
-const BALLAST_BYTES_MAX: u64 = 16 << 20;
+const BALLAST_BYTES_MIN: u64 = 16 << 20;
+const BALLAST_BYTES_MAX: u64 = 64 << 20;
+/// The shortest pause between two attempts to refill the ballast.
+const REFILL_PAUSE_MIN: Duration = Duration::from_secs(1);
+const REFILL_PAUSE_MAX: Duration = Duration::from_secs(10);
+/// Within these bounds, the pause is this many times as long as the attempt.
+const REFILL_PAUSE_FACTOR: u32 = 5;
 
-fn whole_bytes(disk: DiskFigures) -> u64 {
-    BALLAST_BYTES_MAX.min(disk.reserve_bytes / 4 * 3)
+/// Under a quota the ballast is the only reserve, so it grows with the ledger, as far as the disk has ample room.
+fn whole_bytes(ballast: &Ballast, disk: DiskFigures) -> u64 {
+    let spare_bytes = disk.room_bytes().saturating_add(ballast.held_bytes()) / 4;
+    let wanted_bytes = (BALLAST_BYTES_MIN + disk.ledger_bytes / 2).min(spare_bytes);
+    let whole_steps = wanted_bytes.clamp(BALLAST_BYTES_MIN, BALLAST_BYTES_MAX) / Ballast::STEP_BYTES;
+    let allowed_bytes = (disk.reserve_bytes / 4 * 3).min(file_bytes_max().unwrap_or(u64::MAX));
+    allowed_bytes.min(whole_steps * Ballast::STEP_BYTES)
 }
 
-/// Deletes the ballast if the disk is full. A process calls this before its first write to the state directory.
+/// Gives up ballast if the disk is full or a quota is reached. A process calls this before its first write to the state
+/// directory.
 pub(crate) fn drop_if_full(state_dir: &Path) {
-    if disk_figures(state_dir).is_some_and(|disk| disk.free_bytes < whole_bytes(disk) / 3 * 2)
-        && fs::remove_file(state_dir.join(BALLAST_FILE)).is_ok()
-    {
+    let ballast = Ballast::of(state_dir);
+    if ballast.held_bytes() == 0 {
+        return;
+    }
+    if disk_figures(state_dir).is_some_and(|disk| disk.free_bytes < whole_bytes(&ballast, disk) / 3 * 2) {
+        ballast.cut_to(0);
         warn!("the disk of {} is full; using the space that was set aside for this", state_dir.display());
+    } else if ballast.yield_to_small_files() {
+        warn!(
+            "{} has no room under its quota; using the space that was set aside for this",
+            state_dir.display()
+        );
     }
 }
 
-/// Halves the ballast if the disk is full, and restores it once there is ample room.
-pub(crate) fn adjust(state_dir: &Path, disk: DiskFigures) {
-    let path = state_dir.join(BALLAST_FILE);
-    let whole_bytes = whole_bytes(disk);
-    let held_bytes = fs::metadata(&path).map_or(0, |file| file.len());
-    let open = || File::options().write(true).create(true).truncate(false).open(&path);
-    let adjusted = if held_bytes > whole_bytes / 2 && disk.free_bytes < whole_bytes / 4 {
-        open().and_then(|file| file.set_len(whole_bytes / 2))
-    } else if held_bytes < whole_bytes && disk.free_bytes >= disk.reserve_bytes + 2 * whole_bytes {
-        open().and_then(|file| allocate(&file, whole_bytes))
-    } else {
-        Ok(())
-    };
-    if let Err(error) = adjusted {
-        debug!(%error, "the ballast keeps its size");
+/// Adjusts the ballast of a running coordinator.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct BallastKeeper {
+    last_refill: Option<Refill>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Refill {
+    /// What the quota had left beside the ballast, as far as the slack goes.
+    slack_bytes: u64,
+    next: Instant,
+}
+
+impl BallastKeeper {
+    /// Halves the ballast if the disk is full, and restores it once there is ample room. Then measures the disk, or a quota
+    /// if that is reached.
+    pub(crate) fn measure(&mut self, ballast: &Ballast, state_dir: &Path) -> Option<DiskFigures> {
+        let disk = disk_figures(state_dir)?;
+        let whole_bytes = whole_bytes(ballast, disk);
+        ballast.cut_to(if disk.free_bytes < whole_bytes / 4 { whole_bytes / 2 } else { whole_bytes });
+        let shortage = *ballast.shortage().borrow();
+        let is_ample = disk.free_bytes >= disk.reserve_bytes + 2 * whole_bytes;
+        let is_at_quota = shortage.cause == Some(io::ErrorKind::QuotaExceeded) && disk.room_bytes() > 0;
+        if shortage.waiting_files > 0 {
+            self.last_refill = Some(Refill { slack_bytes: 0, next: Instant::now() + REFILL_PAUSE_MIN });
+        } else if !is_ample && !is_at_quota {
+            ballast.end_shortage();
+        } else if shortage.cause.is_some() || ballast.held_bytes() < whole_bytes {
+            self.refill_if_due(ballast, whole_bytes);
+        }
+        let disk = disk_figures(state_dir)?;
+        let shortage = *ballast.shortage().borrow();
+        let limit = match shortage.cause {
+            None => return Some(disk),
+            Some(io::ErrorKind::QuotaExceeded) => RoomLimit::Quota,
+            Some(io::ErrorKind::FileTooLarge) => RoomLimit::FileSize,
+            Some(_) => RoomLimit::Disk,
+        };
+        let found_bytes = ballast.held_bytes() + self.last_refill.map_or(0, |refill| refill.slack_bytes);
+        let free_bytes = if shortage.waiting_files > 0 { 0 } else { found_bytes.min(disk.free_bytes) };
+        Some(DiskFigures { free_bytes, reserve_bytes: whole_bytes + Ballast::SLACK_BYTES, limit, ..disk })
     }
-}
 
-#[cfg(target_os = "linux")]
-fn allocate(file: &File, length_bytes: u64) -> io::Result<()> {
-    Ok(nix::fcntl::posix_fallocate(file, 0, length_bytes.cast_signed())?)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn allocate(mut file: &File, length_bytes: u64) -> io::Result<()> {
-    io::copy(&mut io::Read::take(io::repeat(0), length_bytes), &mut file).map(drop)
+    fn refill_if_due(&mut self, ballast: &Ballast, whole_bytes: u64) {
+        let began = Instant::now();
+        if self.last_refill.is_some_and(|refill| began < refill.next) {
+            return;
+        }
+        let slack_bytes = ballast.refill(whole_bytes).saturating_sub(ballast.held_bytes());
+        let pause = (began.elapsed() * REFILL_PAUSE_FACTOR).clamp(REFILL_PAUSE_MIN, REFILL_PAUSE_MAX);
+        self.last_refill = Some(Refill { slack_bytes, next: Instant::now() + pause });
+    }
 }

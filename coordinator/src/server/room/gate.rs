@@ -3,36 +3,47 @@
 //! Work can arrive faster than the disks are measured. The gate therefore counts what it has admitted during the last
 //! few measurements, and makes further work wait once that could fill the room. Only a measurement refuses work.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    io,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
 
 use cli::byte_size::ByteSize;
+use system::files::is_no_room;
 use tokio::sync::watch;
 use wire::{
-    disk::{DISK_REMEDY, DiskFigures},
+    disk::{DISK_REMEDY, DiskFigures, RoomLimit},
     expiry::LIMIT_REMEDY,
 };
 
 /// After this many measurements, admitted bytes show in the figures of every member.
 const UNSEEN_MEASUREMENTS: usize = 4;
 
+/// A file that found no room is tried again after this many measurements, and one more for each [`RETRY_STEP_BYTES`].
+const RETRY_MEASUREMENTS_MIN: u64 = 6;
+const RETRY_STEP_BYTES: u64 = 4 << 20;
+
 /// Why new work is refused. Each message ends with the remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoRoom {
     #[error(
-        "the disk of the coordinator at {address} is full: {free} are free, and new work needs {needed}; on that \
-         machine, {DISK_REMEDY}"
+        "the disk of the coordinator at {address} is full{}: {free} are free, and new work needs {needed}; on that \
+         machine, {DISK_REMEDY}", limit.qualifier()
     )]
-    DiskFull { address: String, free: ByteSize, needed: ByteSize },
+    DiskFull { address: String, limit: RoomLimit, free: ByteSize, needed: ByteSize },
     #[error(
         "the jobs and values that cannot expire yet exceed the ledger's limit of {0}; if this lasts, {LIMIT_REMEDY}"
     )]
     LimitExceeded(ByteSize),
     /// Other work goes on.
     #[error(
-        "the disk of the coordinator at {address} has room for {room} of files, and the job needs {needed} more; on \
-         that machine, {DISK_REMEDY}"
+        "the disk of the coordinator at {address} has room for {room} of files{}, and the job needs {needed} more; on \
+         that machine, {DISK_REMEDY}", limit.qualifier()
     )]
-    FileTooLong { address: String, room: ByteSize, needed: ByteSize },
+    FileTooLong { address: String, limit: RoomLimit, room: ByteSize, needed: ByteSize },
+    /// Other work goes on.
+    #[error("the coordinator found no room for a file of {length}: {cause}; on its machine, {DISK_REMEDY}")]
+    FileNotWritten { length: ByteSize, cause: String },
 }
 
 /// A cloneable handle to a coordinator's gate. It is open until the first measurement.
@@ -52,6 +63,16 @@ struct GateState {
     files: UnseenBytes,
     /// The length of the files that are still arriving.
     claimed_bytes: u64,
+    failed_file: Option<FailedFile>,
+}
+
+/// A file that found no room although the figures showed some, as happens under a quota.
+#[derive(Debug)]
+struct FailedFile {
+    length_bytes: u64,
+    cause: String,
+    /// Files of this length are tried again after this many measurements.
+    measurements_left: u64,
 }
 
 /// The bytes that were admitted after each of the last measurements, the newest first.
@@ -85,6 +106,7 @@ impl GateState {
         let (address, disk) = self.disks.iter().find(|(_, disk)| is_full(disk))?;
         Some(NoRoom::DiskFull {
             address: address.clone(),
+            limit: disk.limit,
             free: ByteSize(disk.free_bytes),
             needed: ByteSize(disk.reserve_bytes + margin_bytes(disk)),
         })
@@ -110,12 +132,18 @@ impl GateState {
                 let address = address.clone();
                 return Err(NoRoom::FileTooLong {
                     address,
+                    limit: disk.limit,
                     room: ByteSize(room_bytes),
                     needed: ByteSize(length_bytes),
                 });
             }
         }
-        Ok(())
+        match self.failed_file.as_ref().filter(|failed| length_bytes >= failed.length_bytes) {
+            Some(FailedFile { length_bytes, cause, .. }) => {
+                Err(NoRoom::FileNotWritten { length: ByteSize(*length_bytes), cause: cause.clone() })
+            }
+            None => Ok(()),
+        }
     }
 
     fn takes_file_now(&self, length_bytes: u64) -> bool {
@@ -134,6 +162,10 @@ impl RoomGate {
         state.disks = disks;
         state.entries.age();
         state.files.age();
+        state.failed_file.take_if(|failed| {
+            failed.measurements_left -= 1;
+            failed.measurements_left == 0
+        });
         state.closed_by = state.full_disk().or(state.exceeded_limit.map(NoRoom::LimitExceeded));
         drop(state);
         self.measured.send_replace(());
@@ -190,7 +222,7 @@ impl RoomGate {
     }
 
     pub(crate) fn empty_claim(&self) -> FileClaim {
-        FileClaim { gate: self.clone(), granted_bytes: 0, wanted_bytes: 0 }
+        FileClaim { gate: self.clone(), granted_bytes: 0, wanted_bytes: 0, has_failed: false }
     }
 
     /// Claims room for a file of a new job. Waits while the answer depends on other files that are arriving.
@@ -215,6 +247,7 @@ pub struct FileClaim {
     gate: RoomGate,
     granted_bytes: u64,
     wanted_bytes: u64,
+    has_failed: bool,
 }
 
 impl FileClaim {
@@ -230,9 +263,22 @@ impl FileClaim {
         is_granted
     }
 
+    /// Notes why a file was not written. If it lacked room, such files wait for a while, and the reason is returned.
+    pub(crate) fn note_failure(&mut self, error: &io::Error) -> Option<NoRoom> {
+        if !is_no_room(error) || self.denied_bytes().is_some() {
+            return None;
+        }
+        self.has_failed = true;
+        let length_bytes = self.granted_bytes;
+        let measurements_left = RETRY_MEASUREMENTS_MIN + length_bytes / RETRY_STEP_BYTES;
+        self.gate.state().failed_file =
+            Some(FailedFile { length_bytes, cause: error.to_string(), measurements_left });
+        Some(NoRoom::FileNotWritten { length: ByteSize(length_bytes), cause: error.to_string() })
+    }
+
     /// Returns the length of all its files, if the last one has found no room.
     pub(crate) fn denied_bytes(&self) -> Option<u64> {
-        (self.wanted_bytes > self.granted_bytes).then_some(self.wanted_bytes)
+        (self.has_failed || self.wanted_bytes > self.granted_bytes).then_some(self.wanted_bytes)
     }
 }
 

@@ -1,10 +1,10 @@
 //! Measures a coordinator's disk and the free pages of its database. Every call blocks on the disk.
 
-use std::{fs, path::Path, time::SystemTime};
+use std::{fs, iter::successors, path::Path, time::SystemTime};
 
 use ledger::{DATABASE_FILE, JOURNAL_FILE, LedgerError, LedgerReader, occupied_bytes};
-use system::files::{DiskSpace, disk_space};
-use wire::disk::DiskFigures;
+use system::files::{DiskSpace, disk_space, file_bytes_max};
+use wire::disk::{DiskFigures, RoomLimit};
 
 /// A checkpoint writes up to about this much at once.
 const RESERVE_BYTES_MIN: u64 = 16 << 20;
@@ -16,14 +16,37 @@ const SHRUNK_BYTES_MAX: u64 = 256 << 20;
 /// Measures the disk of `state_dir`, without the free pages, which a [`PageCount`] finds.
 pub(crate) fn disk_figures(state_dir: &Path) -> Option<DiskFigures> {
     let DiskSpace { total_bytes, free_bytes } = disk_space(state_dir)?;
-    let reserve_bytes = (total_bytes / 4).clamp(RESERVE_BYTES_MIN, RESERVE_BYTES_MAX).min(total_bytes / 2);
     let database_bytes = occupied_bytes(&state_dir.join(DATABASE_FILE));
     Some(DiskFigures {
         ledger_bytes: database_bytes + occupied_bytes(&state_dir.join(JOURNAL_FILE)),
         reusable_bytes: 0,
         free_bytes,
-        reserve_bytes,
+        reserve_bytes: reserve_of(total_bytes),
+        limit: RoomLimit::Disk,
     })
+}
+
+fn reserve_of(total_bytes: u64) -> u64 {
+    (total_bytes / 4).clamp(RESERVE_BYTES_MIN, RESERVE_BYTES_MAX).min(total_bytes / 2)
+}
+
+/// Returns what `ulimit -f` leaves to the database, if that is less than the room of `disk`.
+pub(crate) fn within_file_limit(disk: DiskFigures, state_dir: &Path) -> DiskFigures {
+    let path = state_dir.join(DATABASE_FILE);
+    let (Some(limit_bytes), Ok(file)) = (file_bytes_max(), fs::metadata(&path)) else { return disk };
+    // redb grows its file by doubling it.
+    let doubled = |length: &u64| length.checked_mul(2).filter(|doubled| (1..=limit_bytes).contains(doubled));
+    let total_bytes = successors(Some(file.len().min(limit_bytes)), doubled).last().unwrap_or(0);
+    // Holes and free pages are equally good here.
+    let used_bytes = occupied_bytes(&path).saturating_sub(disk.reusable_bytes);
+    let limited = DiskFigures {
+        reusable_bytes: 0,
+        free_bytes: total_bytes.saturating_sub(used_bytes),
+        reserve_bytes: reserve_of(total_bytes),
+        limit: RoomLimit::FileSize,
+        ..disk
+    };
+    if limited.room_bytes() < disk.room_bytes() { limited } else { disk }
 }
 
 /// The last count of the database's free pages.
@@ -39,7 +62,7 @@ impl PageCount {
     /// Counts again. If space is short, a small database first gives its free pages back: files cannot use them, and redb
     /// may fill a hole in its file before it takes one of them.
     pub(crate) fn renewed(self, ledger: &LedgerReader, disk: DiskFigures) -> Result<Self, LedgerError> {
-        let DiskFigures { free_bytes, reserve_bytes, .. } = disk;
+        let DiskFigures { free_bytes, reserve_bytes, limit, .. } = disk;
         let modified = || fs::metadata(ledger.path()).and_then(|file| file.modified()).ok();
         let worthwhile_bytes = reserve_bytes / 4;
         if occupied_bytes(ledger.path()) < worthwhile_bytes {
@@ -48,7 +71,7 @@ impl PageCount {
         if self.settled.is_some() && self.settled == modified() {
             return Ok(self);
         }
-        // A commit that fails for lack of space would stop the ledger.
+        // A commit that fails for lack of space would hold the ledger up.
         let tidies = (reserve_bytes / 4..reserve_bytes / 2 * 3).contains(&free_bytes);
         if tidies {
             ledger.settle_free_pages()?;
@@ -56,7 +79,14 @@ impl PageCount {
         let mut settled = modified().filter(|_| tidies);
         let Some(used_bytes) = ledger.used_bytes()? else { return Ok(Self::default()) };
         let unused_bytes = || occupied_bytes(ledger.path()).saturating_sub(used_bytes);
-        if tidies && used_bytes <= SHRUNK_BYTES_MAX && unused_bytes() >= worthwhile_bytes {
+        let may_shrink = match limit {
+            RoomLimit::Disk => true,
+            // On btrfs, each page that moves takes new space before the file gives any back.
+            RoomLimit::Quota => used_bytes.min(unused_bytes()) <= free_bytes / 2,
+            // The file might not be allowed to grow back to its length.
+            RoomLimit::FileSize => false,
+        };
+        if tidies && may_shrink && used_bytes <= SHRUNK_BYTES_MAX && unused_bytes() >= worthwhile_bytes {
             settled = if ledger.shrink_if_idle()? { modified() } else { None };
         }
         // The commits between two checkpoints need some free pages for their copies.

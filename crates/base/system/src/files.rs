@@ -1,7 +1,8 @@
-//! Creates private files, renames, reads and writes at offsets, and measures disks.
+//! Creates private files, renames, reads and writes at offsets, and measures and takes room on disks.
 
 use std::{
     fs::{self, File, Metadata},
+    hash::{BuildHasher as _, RandomState},
     io,
     ops::Range,
     path::{Component, Path, PathBuf},
@@ -51,9 +52,11 @@ pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
 /// Gives a temporary file its name by [`rename`]. On Windows, the file's own `persist` replaces no file that is being read.
 ///
 /// # Errors
-/// Any I/O error. The temporary file is then removed.
+/// Any I/O error, also one that NFS reports only when the file is closed. The temporary file is then removed.
 pub fn persist(file: NamedTempFile, path: &Path) -> io::Result<()> {
-    let temporary = file.into_temp_path().keep()?;
+    let (file, temporary) = file.into_parts();
+    native::close(file)?;
+    let temporary = temporary.keep()?;
     rename(&temporary, path).inspect_err(|_| drop(fs::remove_file(&temporary)))
 }
 
@@ -103,6 +106,44 @@ pub struct DiskSpace {
 pub fn disk_space(folder: &Path) -> Option<DiskSpace> {
     let (total_bytes, free_bytes) = native::total_and_free_bytes(folder)?;
     (total_bytes > 0).then_some(DiskSpace { total_bytes, free_bytes })
+}
+
+/// Returns whether the error means that there is no room: the disk is full, a quota on bytes or files is reached, or the file
+/// would exceed [`file_bytes_max`].
+pub fn is_no_room(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge
+    )
+}
+
+/// Returns the limit of `ulimit -f` on the length of each file that this process writes.
+pub fn file_bytes_max() -> Option<u64> {
+    native::file_bytes_max()
+}
+
+/// Makes a write beyond [`file_bytes_max`] fail with an error. Unix would otherwise end the process.
+pub fn survive_long_files() {
+    native::survive_long_files();
+}
+
+/// Takes space for a range at the end of a file, whose content is then arbitrary.
+///
+/// # Errors
+/// Any I/O error. The file may have grown by a part of the range.
+pub fn allocate(file: &File, range: Range<u64>) -> io::Result<()> {
+    match native::reserve_blocks(file, range.clone()) {
+        Err(error) if !is_no_room(&error) => {}
+        reserved => return reserved,
+    }
+    // A file system that compresses would store nothing for zeros.
+    let keys = RandomState::new();
+    let mut noise: Vec<u8> =
+        range.clone().step_by(size_of::<u64>()).flat_map(|at| keys.hash_one(at).to_le_bytes()).collect();
+    noise.truncate(usize::try_from(range.end.saturating_sub(range.start)).unwrap_or(usize::MAX));
+    write_all_at(file, &noise, range.start)?;
+    // NFS may report a quota only now.
+    file.sync_data()
 }
 
 /// Returns standard input without the buffer of [`io::stdin`].

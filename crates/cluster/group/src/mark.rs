@@ -11,7 +11,7 @@ use std::{
 };
 
 use journal::EntryId;
-use system::files::{read_at, write_all_at};
+use system::files::{is_no_room, read_at, write_all_at};
 use wire::merkle::leaf_digest;
 
 const CLEARED: EntryId = (0, 0);
@@ -34,8 +34,16 @@ impl AckMark {
         (found != CLEARED && leaf_digest(entry).0 == *digest).then_some(found)
     }
 
-    /// Records that this member acknowledges all entries up to the given one.
+    /// Records that this member acknowledges all entries up to the given one. Without room the mark stays stale: btrfs needs
+    /// room even to overwrite it.
     pub(crate) fn write(&self, id: EntryId) -> io::Result<()> {
+        match self.overwrite(id) {
+            Err(error) if is_no_room(&error) => Ok(()),
+            written => written,
+        }
+    }
+
+    fn overwrite(&self, id: EntryId) -> io::Result<()> {
         let (term, index) = id;
         let mut bytes = [term.to_le_bytes(), index.to_le_bytes()].concat();
         bytes.extend(leaf_digest(&bytes).0);
@@ -44,7 +52,7 @@ impl AckMark {
 
     /// Clears the mark before a legitimate truncation of the log. Blocks on the disk.
     pub(crate) fn clear(&self) -> io::Result<()> {
-        self.write(CLEARED)?;
+        self.overwrite(CLEARED)?;
         self.0.sync_data()
     }
 }

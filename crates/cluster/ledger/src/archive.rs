@@ -8,6 +8,7 @@ use std::{
     fs,
     ops::Range,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use record::{ledger::Entry, state::State};
@@ -16,7 +17,7 @@ use transport::directory::sync_directory;
 use wire::{ids::JobId, merkle::NodeStore, message::Archived};
 
 use crate::{
-    disk::{archive_file::ArchiveFile, database::OpenDatabase},
+    disk::{archive_file::ArchiveFile, ballast::Ballast, database::OpenDatabase, patient::PatientFile},
     error::{LedgerError, guarded},
     reader::{LedgerReader, value_paths},
     tables::{
@@ -252,13 +253,15 @@ fn remove(
 /// # Errors
 /// If the database is in use or cannot be written.
 pub fn shrink(state_dir: &Path) -> Result<(), LedgerError> {
+    let ballast = Arc::new(Ballast::of(state_dir));
     let open = |path: &Path| {
         let file = fs::OpenOptions::new()
             .read(true)
             .write(true)
             .open(path)
             .map_err(LedgerError::io("open", path))?;
-        FileBackend::new(file).map_err(LedgerError::database("open", path))
+        let file = FileBackend::new(file).map_err(LedgerError::database("open", path))?;
+        Ok::<_, LedgerError>(PatientFile::new(file, &ballast))
     };
     let path = state_dir.join(crate::DATABASE_FILE);
     let mark_path = state_dir.join(crate::HEAD_FILE);

@@ -142,6 +142,10 @@ impl LedgerError {
         Self::Damaged { path: path.to_owned(), reason: what.into() }
     }
 
+    pub fn as_io(&self) -> Option<&io::Error> {
+        if let Self::Io { source, .. } = self { Some(source) } else { None }
+    }
+
     pub fn is_expiry(&self) -> bool {
         matches!(self, Self::Expired(_) | Self::JobExpired { .. })
     }

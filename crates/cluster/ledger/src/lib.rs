@@ -5,6 +5,7 @@
 //! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, the changes of the cluster's key, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables/`) |
 //! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`disk/mark.rs`, `disk/synced.rs`) |
 //! | `ledger.journal` | the [`journal`]: recent commits until they are durable in the database, and a member's Raft vote |
+//! | `ledger.ballast` | space without content, for writes that find no room (`disk/ballast.rs`) |
 //! | `ledger.files/` | the attached files of jobs, named by their digests (`disk/attached_files.rs`) |
 //! | `outcomes/` | the longer accepted outcomes, named by their digests. `reader/needed_files.rs` lists the files that must exist |
 //!
@@ -20,8 +21,9 @@
 //! data and is not opened. The only undetected loss is that of the last commit before a crash, if its mark
 //! was not yet written and the commit was damaged afterwards.
 //!
-//! After a failed write or sync, the ledger accepts no more commits. The next open makes sure that the disk
-//! matches the page cache before anything depends on that data.
+//! A write or sync that finds no room is repeated with all unsynced writes (`disk/patient.rs`). After any other failure,
+//! the ledger accepts no more commits. The next open makes sure that the disk matches the page cache before anything
+//! depends on that data.
 //!
 //! A [`Ledger`] appends entries. A [`LedgerReader`] reads them and checks each against its digest. A [`LedgerWriter`]
 //! owns the ledger of a running coordinator, with a thread that groups the batches that arrive during one
@@ -64,7 +66,11 @@ mod verify;
 pub use archive::shrink;
 pub use batch::{LedgerBatch, ShortOutcome};
 pub use describe::{describe, time};
-pub use disk::{archive_file::ARCHIVE_DIR, attached_files::AttachedFiles};
+pub use disk::{
+    archive_file::ARCHIVE_DIR,
+    attached_files::AttachedFiles,
+    ballast::{Ballast, RoomShortage},
+};
 pub use error::LedgerError;
 pub use expiry::{ExpiryReport, LedgerLimit, OldestJobs};
 pub use reader::{
@@ -97,6 +103,8 @@ pub const DATABASE_FILE: &str = "ledger.redb";
 pub const HEAD_FILE: &str = "ledger.head";
 /// Name of the journal, which holds commits that are not yet durable in the database.
 pub const JOURNAL_FILE: &str = "ledger.journal";
+/// Name of the file that holds space for a full disk or a quota.
+pub const BALLAST_FILE: &str = "ledger.ballast";
 /// Name of the directory of attached files.
 pub const FILES_DIR: &str = "ledger.files";
 /// Name of the directory of a copy that is being fetched to replace the ledger.

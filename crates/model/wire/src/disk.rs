@@ -18,10 +18,44 @@ pub struct DiskFigures {
     pub ledger_bytes: u64,
     /// The free pages in the database. Only entries can use them.
     pub reusable_bytes: u64,
-    /// The free space of the file system.
+    /// The free space of the file system, or what a tighter `limit` is known to leave.
     pub free_bytes: u64,
     /// The space that new work must leave.
     pub reserve_bytes: u64,
+    /// What `free_bytes` is left of.
+    #[serde(skip_serializing_if = "RoomLimit::is_disk")]
+    pub limit: RoomLimit,
+}
+
+/// What limits the room of a coordinator.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RoomLimit {
+    /// A quota on bytes or files.
+    Quota,
+    /// The limit of `ulimit -f` on the length of the database.
+    FileSize,
+    /// The size of the disk, or a limit that only a later release knows.
+    #[default]
+    #[serde(other)]
+    Disk,
+}
+
+impl RoomLimit {
+    #[must_use]
+    pub fn is_disk(&self) -> bool {
+        *self == Self::Disk
+    }
+
+    /// Returns the words that follow a statement about the disk or its room.
+    #[must_use]
+    pub fn qualifier(self) -> &'static str {
+        match self {
+            Self::Quota => " under its quota",
+            Self::FileSize => " under its limit on the size of a file (`ulimit -f`)",
+            Self::Disk => "",
+        }
+    }
 }
 
 impl DiskFigures {
@@ -41,6 +75,6 @@ impl DiskFigures {
         let ample_bytes = AMPLE_BYTES_MIN.max(self.ledger_bytes / AMPLE_GROWTH_DIVISOR);
         let room_mb = self.room_bytes() / 1_000_000;
         (self.room_bytes() < ample_bytes)
-            .then(|| format!("{room_mb} MB are left for new work; {DISK_REMEDY}"))
+            .then(|| format!("{room_mb} MB are left for new work{}; {DISK_REMEDY}", self.limit.qualifier()))
     }
 }

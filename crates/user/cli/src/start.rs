@@ -131,6 +131,7 @@ pub fn run<A: CommandFactory + FromArgMatches>(
     version: &'static str,
     run: impl FnOnce(A) -> ExitCode,
 ) -> ExitCode {
+    system::files::survive_long_files();
     paths::keep_temporary_files_on_disk();
     let code = match start(executable, version, &std::env::args_os().collect::<Vec<_>>()) {
         Ok(Some(arguments)) => run(arguments),

@@ -1,6 +1,7 @@
 //! Protects files by their modes, and asks about their blocks.
 
 use std::{
+    ffi::c_int,
     fs::{DirBuilder, File, Metadata},
     io,
     ops::Range,
@@ -13,8 +14,10 @@ use std::{
 
 use nix::{
     errno::Errno,
+    libc,
     unistd::{Whence, lseek},
 };
+use rustix::process::{Resource, getrlimit};
 
 pub(crate) const MAKE_PRIVATE_ADVICE: &str = "run `chmod 600` on it";
 /// The unit of `st_blocks`.
@@ -39,6 +42,10 @@ pub(crate) fn writing_group(file: &Metadata) -> Option<u32> {
 
 pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
     std::fs::rename(from, to)
+}
+
+pub(crate) fn close(file: File) -> io::Result<()> {
+    Ok(nix::unistd::close(file)?)
 }
 
 pub(crate) fn is_special_name(_name: &str) -> bool {
@@ -68,6 +75,31 @@ pub(crate) fn total_and_free_bytes(folder: &Path) -> Option<(u64, u64)> {
     let disk = nix::sys::statvfs::statvfs(folder).ok()?;
     let bytes = |blocks| u64::try_from(u128::from(blocks) * u128::from(disk.fragment_size())).ok();
     Some((bytes(disk.blocks())?, bytes(disk.blocks_available())?))
+}
+
+pub(crate) fn file_bytes_max() -> Option<u64> {
+    getrlimit(Resource::Fsize).current
+}
+
+/// A handler ends with `exec`, whereas other programs would inherit an ignored signal.
+pub(crate) fn survive_long_files() {
+    extern "C" fn do_nothing(_signal: c_int) {}
+    let handler: extern "C" fn(c_int) = do_nothing;
+    // SAFETY: the handler has the signature that `signal` expects, and a function that does nothing is safe in any thread.
+    unsafe { libc::signal(libc::SIGXFSZ, handler as libc::sighandler_t) };
+}
+
+#[cfg(target_os = "linux")]
+pub(crate) fn reserve_blocks(file: &File, range: Range<u64>) -> io::Result<()> {
+    use nix::fcntl::{FallocateFlags, fallocate};
+
+    let length = range.end.saturating_sub(range.start);
+    Ok(fallocate(file, FallocateFlags::empty(), range.start.cast_signed(), length.cast_signed())?)
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn reserve_blocks(_file: &File, _range: Range<u64>) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 pub(crate) fn standard_input() -> io::Result<File> {

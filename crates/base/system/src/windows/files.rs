@@ -108,6 +108,22 @@ pub(crate) fn total_and_free_bytes(folder: &Path) -> Option<(u64, u64)> {
     Some((total, free))
 }
 
+#[expect(clippy::unnecessary_wraps, reason = "as on Unix")]
+pub(crate) fn close(file: File) -> io::Result<()> {
+    drop(file);
+    Ok(())
+}
+
+pub(crate) fn file_bytes_max() -> Option<u64> {
+    None
+}
+
+pub(crate) fn survive_long_files() {}
+
+pub(crate) fn reserve_blocks(_file: &File, _range: Range<u64>) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 pub(crate) fn standard_input() -> io::Result<File> {
     Ok(io::stdin().as_handle().try_clone_to_owned()?.into())
 }

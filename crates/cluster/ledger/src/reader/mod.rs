@@ -41,7 +41,7 @@ use self::{
 use crate::{
     FILES_DIR,
     batch::ShortOutcome,
-    disk::{attached_files::AttachedFiles, database::OpenDatabase},
+    disk::{attached_files::AttachedFiles, ballast::Ballast, database::OpenDatabase},
     error::{LedgerError, guarded},
     tables::{expired_keys::ExpiredKeys, keys::LedgerKeys, snapshot::Snapshot},
 };
@@ -52,6 +52,7 @@ pub struct LedgerReader {
     pub(crate) path: Arc<Path>,
     pub(crate) files: AttachedFiles,
     pub(crate) long_outcomes: Arc<BlobStore>,
+    pub(crate) ballast: Option<Arc<Ballast>>,
     pub(crate) barrier: Arc<ReadBarrier>,
     pub(crate) state: Arc<SharedState>,
     /// Why the free lists of a stopped ledger did not verify. Reading does not need them.
@@ -71,6 +72,7 @@ impl LedgerReader {
             path: path.into(),
             files,
             long_outcomes: Arc::new(BlobStore::in_memory().retaining()),
+            ballast: None,
             barrier: Arc::default(),
             state: Arc::default(),
             free_lists_error: None,
@@ -96,6 +98,11 @@ impl LedgerReader {
     /// ledger was opened for writing.
     pub fn long_outcomes(&self) -> &Arc<BlobStore> {
         &self.long_outcomes
+    }
+
+    /// Returns the ballast of a ledger that was opened for writing on a disk.
+    pub fn ballast(&self) -> Option<&Arc<Ballast>> {
+        self.ballast.as_ref()
     }
 
     /// Returns the last signed head.

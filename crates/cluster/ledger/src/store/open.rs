@@ -17,8 +17,10 @@ use crate::{
     batch::{LedgerBatch, Pending, Prepared},
     disk::{
         attached_files::AttachedFiles,
+        ballast::Ballast,
         database::OpenDatabase,
         mark::{HeadMark, MarkFile},
+        patient::PatientFile,
         synced::SyncedFile,
     },
     error::{LedgerError, guarded},
@@ -99,8 +101,16 @@ impl Ledger {
         let journal_path = state_dir.join(JOURNAL_FILE);
         let journal = DirectFile::open(&journal_path).map_err(LedgerError::io("open", &journal_path))?;
         sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
-        let storage = LedgerStorage { database, mark, journal };
-        Self::open_on(storage, &path, AttachedFiles::in_dir(state_dir.join(FILES_DIR)), key)
+        let ballast = Arc::new(Ballast::of(state_dir));
+        let storage = LedgerStorage {
+            database: PatientFile::new(database, &ballast),
+            mark: PatientFile::new(mark, &ballast),
+            journal: PatientFile::new(journal, &ballast),
+        };
+        let mut ledger =
+            Self::open_on(storage, &path, AttachedFiles::in_dir(state_dir.join(FILES_DIR)), key)?;
+        ledger.reader.ballast = Some(ballast);
+        Ok(ledger)
     }
 
     /// Like [`Ledger::open`], on any storage backend. `path` names the database in messages.
