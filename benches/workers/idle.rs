@@ -165,6 +165,7 @@ fn introduction(number: u32) -> Introduction {
             process: Some(number.into()),
             tickets: Vec::new(),
             follows_pace: true,
+            paused: false,
         },
         topology: CoreTopology::default(),
     })
@@ -180,6 +181,7 @@ fn heartbeat() -> WorkerMessage {
     WorkerMessage::Heartbeat {
         in_progress: Vec::new(),
         draining: false,
+        paused: false,
         stderr: Vec::new(),
         load: Some(load),
         details: Vec::new(),

@@ -197,6 +197,7 @@ fn a_flood_of_messages_about_foreign_replicas_ends_only_that_connection() {
                 load: None,
                 details: Vec::new(),
                 draining: false,
+                paused: false,
                 stderr: Vec::new(),
                 in_progress: vec![(foreign, 65_535); 100],
             };
@@ -385,6 +386,7 @@ fn a_dissenter_that_withholds_its_acknowledgement_does_not_block_the_result() {
         load: None,
         details: Vec::new(),
         draining: false,
+        paused: false,
         stderr: Vec::new(),
         in_progress: Vec::new(),
     };

@@ -208,7 +208,7 @@ async fn a_temporary_refusal_is_logged_once_and_retried() {
     }
     let (_connection, mut stream) = next_hello(&mut listener).await;
     let welcome =
-        Welcome::Accepted { operator: "ada".to_owned(), heartbeat_ms: 1000, coordinators: Vec::new() };
+        Welcome::Accepted { operator: "ada".to_owned(), heartbeat_ms: 1000, coordinators: Vec::new(), knows_pauses: false };
     stream.writer.send(&welcome).await.expect("the worker listens");
     worker.wait_for("joined");
     worker.interrupt();

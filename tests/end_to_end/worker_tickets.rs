@@ -90,6 +90,7 @@ impl ScriptedLeader {
                         operator,
                         heartbeat_ms: HEARTBEAT_MS_MAX,
                         coordinators: Vec::new(),
+                        knows_pauses: false,
                     };
                     stream.writer.send(&welcome).await.expect("the worker listens");
                     return ScriptedSession { hello, stream, connection, runtime };

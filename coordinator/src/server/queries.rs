@@ -100,6 +100,7 @@ pub(super) fn worker(state: &State, id: NodeId, live: LiveUnits<'_>) -> Option<W
         connected: false,
         liveness: Liveness::Standby,
         draining: state.setting(&ClusterSetting::Drained(id)) == ON,
+        paused: false,
         leases: 0,
         load: None,
         rates: Vec::new(),

@@ -197,7 +197,7 @@ fn validate(
             };
             ValidatedMessage::Failed { replica, refusal }
         }
-        WorkerMessage::Heartbeat { in_progress, draining, mut stderr, mut load, mut details } => {
+        WorkerMessage::Heartbeat { in_progress, draining, paused, mut stderr, mut load, mut details } => {
             for run in &mut stderr {
                 let text = &run.text[..run.text.floor_char_boundary(TEXT_BYTES_MAX)];
                 // The text is printed on terminals.
@@ -208,7 +208,7 @@ fn validate(
             }
             details.truncate(REPLICA_DETAILS_MAX);
             details.iter_mut().for_each(ReplicaDetail::bound);
-            ValidatedMessage::Heartbeat { in_progress, draining, stderr, load, details }
+            ValidatedMessage::Heartbeat { in_progress, draining, paused, stderr, load, details }
         }
         WorkerMessage::Corrected { replica, digest } => ValidatedMessage::Corrected { replica, digest },
         WorkerMessage::Goodbye => return Ok(None),

@@ -74,6 +74,7 @@ pub fn welcomes() -> Vec<Welcome> {
             operator: "alice".to_owned(),
             heartbeat_ms: 1000,
             coordinators: vec!["a:1".to_owned()],
+            knows_pauses: true,
         },
         Welcome::Refused {
             reason: "the coordinator is full".to_owned(),
@@ -97,6 +98,7 @@ pub fn worker_messages() -> Vec<WorkerMessage> {
         },
         WorkerMessage::Heartbeat {
             draining: false,
+            paused: false,
             stderr: Vec::new(),
             load: Some(live_work::load()),
             details: live_work::details(),
@@ -327,6 +329,7 @@ pub fn responses() -> Vec<Response> {
             rest_ms: Some(9),
         }),
         draining: false,
+        paused: false,
         worker: NodeId([3; 32]),
         name: "w1".to_owned(),
         operator: "alice".to_owned(),

@@ -29,6 +29,7 @@ pub(crate) fn sound_worker(number: u32) -> WorkerStatus {
         received_bytes: 0,
         standing: Vec::new(),
         draining: false,
+        paused: false,
         load: Some(WorkerLoad {
             cores: 4,
             busy_permille: Some(250),

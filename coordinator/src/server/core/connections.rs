@@ -44,6 +44,8 @@ pub(super) struct ConnectedWorker {
     load: Option<WorkerLoad>,
     /// Whether the worker announced that it is shutting down.
     is_leaving: bool,
+    /// Whether the worker last said that its owner has paused it.
+    pub(super) is_paused: bool,
     /// Whether the worker understands [`CoordinatorMessage::Quarantines`].
     pub(super) drops_caches: bool,
 }
@@ -69,6 +71,7 @@ impl ConnectedWorker {
             heard_ms: None,
             load: None,
             is_leaving: false,
+            is_paused: false,
             drops_caches,
         }
     }
@@ -119,6 +122,8 @@ impl ConnectedWorker {
         for reason in load.cards.iter_mut().filter_map(|card| card.idle_reason.as_mut()) {
             if status.quarantined_engines().any(|engine| engine == Engine::Gpu) {
                 "the worker's cards are in quarantine".clone_into(reason);
+            } else if status.paused {
+                "the worker is paused".clone_into(reason);
             } else if status.draining {
                 "the worker is draining, and gets no new tasks".clone_into(reason);
             }

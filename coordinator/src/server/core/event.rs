@@ -178,6 +178,7 @@ pub enum ValidatedMessage {
     Heartbeat {
         in_progress: Vec<(ReplicaId, u16)>,
         draining: bool,
+        paused: bool,
         stderr: Vec<RunStderr>,
         load: Option<WorkerLoad>,
         details: Vec<ReplicaDetail>,

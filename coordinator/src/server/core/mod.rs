@@ -278,7 +278,7 @@ impl Core {
         }
         self.quarantine_wrong_cards(worker, &introduction.units, &introduction.wrong_cards);
         let units = introduction.units.iter().map(|identity| identity.unit).collect();
-        let connected = ConnectedWorker::new(
+        let mut connected = ConnectedWorker::new(
             outbox,
             connection,
             session,
@@ -286,10 +286,11 @@ impl Core {
             introduction.units,
             introduction.drops_caches,
         );
+        connected.is_paused = introduction.continuity.paused;
         self.connections.add_worker(worker, connected);
         self.send_quarantines(worker);
         self.apply_setting(&ClusterSetting::Drained(worker));
-        let WorkerContinuity { process, tickets, follows_pace } = introduction.continuity;
+        let WorkerContinuity { process, tickets, follows_pace, paused } = introduction.continuity;
         let tickets = tickets.iter().filter_map(|sealed| self.ticket_key.open(worker, sealed)).collect();
         self.apply_or_log(Input::WorkerJoined {
             worker,
@@ -300,7 +301,7 @@ impl Core {
             resumes: introduction.resumes,
             units,
             topology: introduction.topology,
-            continuity: Continuity { process, tickets, follows_pace },
+            continuity: Continuity { process, tickets, follows_pace, is_paused: paused },
         });
     }
 
@@ -323,7 +324,7 @@ impl Core {
                     warn!(%worker, index, %reason, "a worker cannot run a replica");
                 })
             }
-            ValidatedMessage::Heartbeat { in_progress, draining, stderr, load, details } => {
+            ValidatedMessage::Heartbeat { in_progress, draining, paused, stderr, load, details } => {
                 if draining {
                     self.on_worker_leaving(worker);
                 }
@@ -334,7 +335,9 @@ impl Core {
                     connected.note_heartbeat(load, self.clock.now_ms());
                 }
                 self.trace_heartbeat(worker, &in_progress, details);
-                self.apply_input(Input::Heartbeat { worker, in_progress })
+                let received = self.apply_input(Input::Heartbeat { worker, in_progress });
+                self.note_pause(worker, paused);
+                received
             }
             ValidatedMessage::Corrected { replica, digest } => {
                 self.apply_input(Input::CorrectionAcknowledged { worker, replica, digest })

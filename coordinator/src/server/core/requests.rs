@@ -234,6 +234,7 @@ impl Core {
                 connected: record.connected,
                 liveness: record.liveness,
                 draining: record.draining,
+                paused: record.paused,
                 leases: record.leases,
                 ballots: record.ballots,
                 failing: self.driver.machine().failures(&worker, self.clock.now_ms()),

@@ -70,6 +70,15 @@ impl Core {
         self.apply_setting(&ClusterSetting::Drained(worker));
     }
 
+    /// Tells the vote if a heartbeat has begun or ended a worker's pause.
+    pub(super) fn note_pause(&mut self, worker: NodeId, paused: bool) {
+        let Some(connected) = self.connections.worker_mut(worker) else { return };
+        if std::mem::replace(&mut connected.is_paused, paused) != paused {
+            self.log_pause(worker, paused);
+            self.apply_or_log(Input::WorkerPaused { worker, paused });
+        }
+    }
+
     /// Abandons long-running questions after a restart. Their clients lost the connection and resubmit if
     /// they still need the answer.
     pub(super) fn abandon_orphaned_questions(&mut self) {

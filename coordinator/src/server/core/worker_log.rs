@@ -23,6 +23,16 @@ impl Core {
         }
     }
 
+    pub(super) fn log_pause(&self, worker: NodeId, is_paused: bool) {
+        let name = self.state().name_of(&worker);
+        let worker = worker.short();
+        if is_paused {
+            info!(%worker, %name, "a worker is paused by its owner, and others take over its tasks");
+        } else {
+            info!(%worker, %name, "a worker is resumed");
+        }
+    }
+
     pub(super) fn log_quarantine(&self, worker: NodeId, engine: Engine, reason: &QuarantineReason) {
         let name = self.state().name_of(&worker);
         let worker = worker.short();

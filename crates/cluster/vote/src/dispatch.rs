@@ -35,7 +35,8 @@ pub(crate) enum Unfit {
     Lacks(Lack),
     /// All of the worker's suitable engines are quarantined.
     Quarantined,
-    Draining,
+    /// The worker is draining or paused.
+    OffDuty,
 }
 
 /// Chooses how `worker` would compute the next replica of a task.
@@ -43,8 +44,8 @@ pub(crate) enum Unfit {
 /// # Errors
 /// Returns the reason if the worker cannot take a seat.
 pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Placement, Unfit> {
-    if worker.is_draining {
-        return Err(Unfit::Draining);
+    if worker.is_off_duty() {
+        return Err(Unfit::OffDuty);
     }
     // A task with a fallback asks the worker again, because only a refusal ends its wait.
     if worker.too_large.contains(&tally.terms().id) && !tally.has_fallback {
@@ -172,7 +173,7 @@ pub(crate) fn place_auditor(
 /// Lets the workers that computed the outcome on trial audit it, but only if no other present worker can.
 pub(crate) fn admit_insiders(tally: &mut Tally, roster: &WorkerRoster) {
     let Some(trial) = tally.trial().filter(|trial| !trial.insiders) else { return };
-    let mut present = roster.iter().filter(|(_, worker)| worker.is_present() && !worker.is_draining);
+    let mut present = roster.iter().filter(|(_, worker)| worker.is_present() && !worker.is_off_duty());
     let is_outsider_left = tally.awaited_audits(trial).next().is_some()
         || present.any(|(id, worker)| place_auditor(tally, trial, id, worker).is_ok());
     if !is_outsider_left && let Some(trial) = tally.trial_mut() {
@@ -183,7 +184,7 @@ pub(crate) fn admit_insiders(tally: &mut Tally, roster: &WorkerRoster) {
 /// Returns whether a worker could compute the task, whatever it has done on it so far.
 pub(crate) fn is_capable(tally: &Tally, worker: &Worker) -> bool {
     let terms = tally.terms();
-    !worker.is_draining
+    !worker.is_off_duty()
         && !worker.too_large.contains(&terms.id)
         && terms.needs.iter().all(|need| need.lack(&worker.capabilities).is_none())
         && worker.usable_engines().any(|(engine, _)| terms.engines.contains(engine))

@@ -57,6 +57,7 @@ pub(crate) fn roster(workers: u8) -> WorkerRoster {
             topology: CoreTopology::default(),
             process: None,
             follows_pace: false,
+            is_paused: false,
             operator: format!("operator {number}"),
             engines,
             slots: 2,

@@ -190,6 +190,8 @@ pub struct Continuity {
     pub tickets: Vec<Ticket>,
     /// Whether the worker obeys [`Output::Pace`].
     pub follows_pace: bool,
+    /// Whether the worker arrives [paused](Input::WorkerPaused).
+    pub is_paused: bool,
 }
 
 /// An event that the driver reports to the machine.
@@ -330,6 +332,12 @@ pub enum Input {
     WorkerDraining {
         worker: NodeId,
         draining: bool,
+    },
+    /// A worker's owner paused or resumed it. A pause ends the worker's leases as an orderly departure does, but the worker
+    /// still delivers its ballots and outcomes. This input follows the heartbeat that reports the change.
+    WorkerPaused {
+        worker: NodeId,
+        paused: bool,
     },
     /// The operator set the weight of a [`Submitter::account`]; the default is 1.
     ShareSet {

@@ -124,7 +124,7 @@ impl Inquiry {
         };
         *id != self.objector()
             && !self.comparisons.contains_key(id)
-            && !worker.is_draining
+            && !worker.is_off_duty()
             && !worker.is_quarantined(Engine::Cpu)
             && self.rules.needs.iter().all(|need| need.lack(&worker.capabilities).is_none())
             && self.rules.distinct_operator.as_ref().is_none_or(has_voice)

@@ -72,13 +72,13 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
         return Some("the coordinator has just begun to lead, and waits a moment for its workers".to_owned());
     }
     let alive = || roster.iter().filter(|(_, worker)| worker.is_alive());
-    if job.wants_workers() && alive().all(|(_, worker)| worker.is_draining) {
+    if job.wants_workers() && alive().all(|(_, worker)| worker.is_off_duty()) {
         let connected = roster.iter().filter(|(_, worker)| worker.connected).count();
         return Some(match (alive().count(), connected) {
             (0, 0) => "no worker is connected".to_owned(),
             (0, 1) => "the only worker here has fallen silent".to_owned(),
             (0, silent) => format!("all {silent} workers here have fallen silent"),
-            (draining, _) => waits_for_drained(draining, draining),
+            _ => waits_for_duty(&alive().map(|(_, worker)| worker).collect::<Vec<_>>()),
         });
     }
     if let Some(index) = job.unheld.first().filter(|_| job.all_decided()) {
@@ -101,11 +101,10 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
             Err(Unfit::Quarantined) => quarantined.push(*id),
             Err(Unfit::OutOfMemory) => small += 1,
             Err(Unfit::Lacks(lack)) => lacks.push(lack),
-            Err(Unfit::AlreadyAsked | Unfit::Draining) => {}
+            Err(Unfit::AlreadyAsked | Unfit::OffDuty) => {}
         }
     }
-    let alive: Vec<_> = alive().collect();
-    let draining = alive.iter().filter(|(_, worker)| worker.is_draining).count();
+    let alive: Vec<&Worker> = alive().map(|(_, worker)| worker).collect();
     if let Some(reason) = failing.first().and_then(|worker| worker.failures.last_reason()) {
         return Some(waits_for_sound(index, failing.len(), alive.len(), reason));
     }
@@ -120,11 +119,10 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
             Lack::SwitchedOff(switch) => waits_for_switch(index, lacking, alive.len(), switch),
         });
     }
-    if draining > 0 {
-        // The outstanding replicas may decide the task without a drained worker.
-        return tally.outstanding().next().is_none().then(|| waits_for_drained(draining, alive.len()));
+    if alive.iter().any(|worker| worker.is_off_duty()) {
+        // The outstanding replicas may decide the task without a drained or paused worker.
+        return tally.outstanding().next().is_none().then(|| waits_for_duty(&alive));
     }
-    let workers: Vec<&Worker> = alive.into_iter().map(|(_, worker)| worker).collect();
     let first_quarantined = quarantined.first().and_then(|id| standings.get(id));
     let reason = first_quarantined.and_then(|standing| {
         let mut records = [Engine::Cpu, Engine::Gpu].into_iter().map(|engine| standing.engine(engine));
@@ -132,11 +130,30 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
     });
     Some(match missing {
         _ if !quarantined.is_empty() => {
-            waits_for_readmission(index, quarantined.len(), workers.len(), reason)
+            waits_for_readmission(index, quarantined.len(), alive.len(), reason)
         }
-        Some(axis) => waits_for_distinct(index, axis, &workers),
-        None => waits_for_more(index, workers.len(), tally),
+        Some(axis) => waits_for_distinct(index, axis, &alive),
+        None => waits_for_more(index, alive.len(), tally),
     })
+}
+
+/// The message for a job whose workers are paused or drained. A worker that is both counts twice.
+fn waits_for_duty(workers: &[&Worker]) -> String {
+    let paused = workers.iter().filter(|worker| worker.is_paused()).count();
+    let draining = workers.iter().filter(|worker| worker.is_draining).count();
+    let paused = (paused > 0).then(|| waits_for_paused(paused, workers.len()));
+    let draining = (draining > 0).then(|| waits_for_drained(draining, workers.len()));
+    paused.into_iter().chain(draining).collect::<Vec<_>>().join("; ")
+}
+
+fn waits_for_paused(paused: usize, workers: usize) -> String {
+    let subject = match (paused, workers) {
+        (1, 1) => "the only worker here is".to_owned(),
+        (paused, workers) if paused == workers => format!("all {workers} workers here are"),
+        (1, workers) => format!("1 of the {workers} workers here is"),
+        (paused, workers) => format!("{paused} of the {workers} workers here are"),
+    };
+    format!("{subject} paused; `worker resume` on a worker's machine ends its pause")
 }
 
 fn waits_for_drained(draining: usize, workers: usize) -> String {

@@ -136,6 +136,9 @@ pub struct WorkerContinuity {
     pub tickets: Vec<SealedTicket>,
     /// Whether the worker understands [`CoordinatorMessage::Pace`].
     pub follows_pace: bool,
+    /// Whether the worker's owner has paused it. Its heartbeats report each change.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub paused: bool,
 }
 
 /// One of a worker's engines.
@@ -157,6 +160,9 @@ pub enum Welcome {
         /// The addresses of the group's coordinators. Empty for a single coordinator.
         #[serde(default)]
         coordinators: Vec<String>,
+        /// Whether the coordinator gives the tasks of a paused worker to others. If not, that worker disconnects.
+        #[serde(default, skip_serializing_if = "Not::not")]
+        knows_pauses: bool,
     },
     Refused {
         /// A message for the user.
@@ -193,6 +199,9 @@ pub enum WorkerMessage {
         /// The worker is shutting down and wants no new leases.
         #[serde(default)]
         draining: bool,
+        /// The worker's owner has paused it. It has stopped its replicas, and wants them back when the pause ends.
+        #[serde(default, skip_serializing_if = "Not::not")]
+        paused: bool,
         /// Standard error of failed runs, sent before the ballot of their task.
         #[serde(default)]
         stderr: Vec<RunStderr>,

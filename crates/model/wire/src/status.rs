@@ -244,6 +244,9 @@ pub struct WorkerStatus {
     /// Whether the worker is finishing its leases and gets no new ones.
     #[serde(default)]
     pub draining: bool,
+    /// Whether the worker's owner has paused it. Only the leader knows it.
+    #[serde(default)]
+    pub paused: bool,
     /// The first few of its units that have made an error or are in quarantine.
     #[serde(default)]
     pub faulty_units: Vec<UnitStatus>,
@@ -294,6 +297,7 @@ impl WorkerStatus {
     pub fn state(&self) -> &'static str {
         match self {
             Self { connected: false, .. } => "gone",
+            Self { paused: true, liveness: Liveness::Alive, .. } => "paused",
             Self { draining: true, leases: 0, .. } => "drained",
             Self { draining: true, .. } => "draining",
             _ => self.liveness.name(),

@@ -287,7 +287,7 @@ impl<D: Decider> Fleet<'_, D> {
             resumes: resumed.map(|held| held.replica).collect(),
             units: Vec::new(),
             topology: CoreTopology::default(),
-            continuity: Continuity { process: Some(worker.process), tickets, follows_pace: false },
+            continuity: Continuity { process: Some(worker.process), tickets, ..Continuity::default() },
         };
         self.leader.enrol(worker.number, self.now_ms);
         // A worker can always join.

@@ -186,8 +186,8 @@ impl Machine {
         }
     }
 
-    /// Looks among the untried workers for one that may succeed where `failed` others have not. An absent worker counts
-    /// only if it was here while the job was.
+    /// Looks among the untried workers for one that may succeed where `failed` others have not. An absent or paused
+    /// worker counts only if it was here while the job was.
     fn prospect(
         &self,
         job: &Job,
@@ -201,10 +201,10 @@ impl Machine {
             if !is_untried(id) || worker.failures.is_resting() {
                 continue;
             }
-            match worker.absence {
+            match worker.away_since_ms() {
                 None if dispatch::is_capable(tally, worker) => return Prospect::Present,
-                Some(absence) if absence.since_ms >= job.submitted_ms && !self.config.electorate_closed => {
-                    let awaited_until_ms = absence.since_ms + ABSENCE_MS_MAX;
+                Some(since_ms) if since_ms >= job.submitted_ms && !self.config.electorate_closed => {
+                    let awaited_until_ms = since_ms + ABSENCE_MS_MAX;
                     absent += usize::from(awaited_until_ms > self.now_ms);
                     until_ms = until_ms.max(awaited_until_ms);
                 }

@@ -144,6 +144,7 @@ fn sender_of(input: &Input) -> Option<NodeId> {
         | Input::Leasing { .. }
         | Input::JobPaused { .. }
         | Input::WorkerDraining { .. }
+        | Input::WorkerPaused { .. }
         | Input::ShareSet { .. } => None,
     }
 }
@@ -301,7 +302,7 @@ impl Machine {
                 resumes,
                 units,
                 topology,
-                continuity: Continuity { process, tickets, follows_pace },
+                continuity: Continuity { process, tickets, follows_pace, is_paused },
             } => {
                 let arrival = Arrival {
                     operator,
@@ -312,6 +313,7 @@ impl Machine {
                     topology,
                     process,
                     follows_pace,
+                    is_paused,
                 };
                 self.worker_joined(worker, arrival, &resumes, &tickets);
             }
@@ -371,6 +373,7 @@ impl Machine {
                     self.standing_changed(worker);
                 }
             }
+            Input::WorkerPaused { worker, paused } => self.worker_paused(worker, paused)?,
             Input::ShareSet { account, share } => self.schedule.set_share(account, share),
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Handles workers that join, leave or fall silent, and engines that enter or leave quarantine.
+//! Handles workers that join, leave, pause or fall silent, and engines that enter or leave quarantine.
 //!
 //! A quarantine has its own ledger entry, so a later version with different rules does not judge past
 //! behaviour again.
@@ -19,6 +19,7 @@ fn has_crashed(worker: &Worker, process: Option<u64>, now_ms: u64) -> bool {
     let is_recent = |absence: Absence| !absence.is_orderly && now_ms <= absence.since_ms + RESTART_MS_MAX;
     worker.process.zip(process).is_some_and(|(before, now)| before != now)
         && worker.absence.is_none_or(is_recent)
+        && !worker.is_paused()
 }
 
 impl Machine {
@@ -30,6 +31,7 @@ impl Machine {
         tickets: &[Ticket],
     ) {
         let now_ms = self.now_ms;
+        let is_paused = arrival.is_paused;
         let known = self.roster.get(&id);
         let is_first_join = known.is_none_or(|worker| !worker.has_joined);
         let has_crashed = known.is_some_and(|worker| has_crashed(worker, arrival.process, now_ms));
@@ -54,7 +56,26 @@ impl Machine {
         }
         self.resume_leases(id, resumes);
         self.redeem_tickets(id, tickets, is_first_join, resumes);
+        if is_paused {
+            // Its tickets become claims.
+            self.interrupt_leases_of(id, Departure::Orderly);
+        }
         self.answer_roll_call(&id);
+    }
+
+    /// Turns the leases of a paused worker into claims, which it gets back when it is resumed.
+    pub(super) fn worker_paused(&mut self, id: NodeId, is_paused: bool) -> Result<(), Rejected> {
+        self.check_known(&id)?;
+        if !self.roster.set_paused(&id, is_paused, self.now_ms) {
+            return Ok(());
+        }
+        if is_paused {
+            self.interrupt_leases_of(id, Departure::Orderly);
+        } else {
+            self.address_worker(id);
+        }
+        self.standing_changed(id);
+        Ok(())
     }
 
     pub(super) fn worker_left(&mut self, id: NodeId, departure: Departure) -> Result<(), Rejected> {
@@ -65,12 +86,14 @@ impl Machine {
         Ok(())
     }
 
-    /// Records a sign of life. A worker that was on standby goes on with its replicas, and receives the corrections that
-    /// it missed.
+    /// Records a sign of life. A worker that was on standby receives the corrections that it missed. It goes on with its
+    /// replicas, unless it is paused.
     pub(super) fn on_worker_message(&mut self, id: NodeId, now_ms: u64) {
         if self.roster.record_message(id, now_ms, &mut self.outputs) {
             self.resync_worker(id, now_ms);
-            self.resume_leases(id, &self.roster.claims(&id));
+            if self.roster.get(&id).is_some_and(|worker| !worker.is_paused()) {
+                self.resume_leases(id, &self.roster.claims(&id));
+            }
         }
     }
 

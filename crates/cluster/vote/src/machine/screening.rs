@@ -44,6 +44,7 @@ const OVERDUE_MS: u64 = 3000;
 
 const REVOKED: &str = "the worker's key is revoked";
 const NOT_CONNECTED: &str = "the worker is not connected";
+const PAUSED: &str = "the worker is paused";
 const NO_REPORT: &str = "the worker sent no report in time";
 const UNSTABLE: &str = "the worker changed its operator or its CPU too often";
 
@@ -202,19 +203,19 @@ impl Machine {
         }
     }
 
-    /// Acts on the tasks of a worker that has connected, or whose key was revoked.
+    /// Acts on the tasks of a worker that has connected or was resumed, or whose key was revoked.
     pub(super) fn address_worker(&mut self, worker: NodeId) {
         for task in self.screenings.tasks_of(worker) {
             self.address(worker, task);
         }
     }
 
-    /// Leases an open task to its addressee if that is connected, or fails it if the addressee cannot screen.
+    /// Leases an open task to its addressee if that is connected and not paused, or fails it if the addressee cannot screen.
     fn address(&mut self, id: NodeId, task: TaskKey) {
         if self.state.members().revoked.contains(&id) {
             return self.fail_addressed(task, REVOKED.to_owned());
         }
-        let Some(worker) = self.roster.get(&id).filter(|worker| worker.connected) else { return };
+        let Some(worker) = self.roster.get(&id).filter(|worker| worker.connected && !worker.is_paused()) else { return };
         let Some(screening) = self.screenings.running.get_mut(&task.job) else { return };
         screening.connected.insert(task.index);
         let Some(tally) = self.jobs.tally_mut(task).filter(|tally| tally.is_open()) else { return };
@@ -321,8 +322,12 @@ impl Machine {
             if self.is_unheld(task) {
                 self.lose_outcome(task);
             } else {
-                let is_connected = self.roster.get(&worker).is_some_and(|worker| worker.connected);
-                self.fail_addressed(task, if is_connected { NO_REPORT } else { NOT_CONNECTED }.to_owned());
+                let reason = match self.roster.get(&worker).filter(|worker| worker.connected) {
+                    None => NOT_CONNECTED,
+                    Some(worker) if worker.is_paused() => PAUSED,
+                    Some(_) => NO_REPORT,
+                };
+                self.fail_addressed(task, reason.to_owned());
             }
         }
     }

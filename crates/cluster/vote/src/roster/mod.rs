@@ -79,6 +79,7 @@ pub(crate) struct Arrival {
     pub(crate) topology: CoreTopology,
     pub(crate) process: Option<u64>,
     pub(crate) follows_pace: bool,
+    pub(crate) is_paused: bool,
 }
 
 impl WorkerRoster {
@@ -204,7 +205,7 @@ impl WorkerRoster {
         quarantined: QuarantinedEngines,
         now_ms: u64,
     ) {
-        let Arrival { operator, engines, slots, capabilities, units, topology, process, follows_pace } =
+        let Arrival { operator, engines, slots, capabilities, units, topology, process, follows_pace, is_paused } =
             arrival;
         self.workers.entry(id).or_insert_with(Worker::unknown);
         self.change(&id, |worker| {
@@ -216,6 +217,7 @@ impl WorkerRoster {
             worker.absence = None;
             worker.has_joined = true;
             worker.follows_pace = follows_pace;
+            worker.set_paused(is_paused, now_ms);
             // The owner may have mended the machine.
             if mem::replace(&mut worker.process, process) != process {
                 worker.failures.end_rest();
@@ -237,6 +239,15 @@ impl WorkerRoster {
         if changes {
             self.workers.entry(id).or_insert_with(Worker::unknown);
             self.change(&id, |worker| worker.is_draining = is_draining);
+        }
+        changes
+    }
+
+    /// Starts or ends the pause of a worker. Returns whether that changed anything.
+    pub(crate) fn set_paused(&mut self, id: &NodeId, is_paused: bool, now_ms: u64) -> bool {
+        let changes = self.workers.get(id).is_some_and(|worker| worker.is_paused() != is_paused);
+        if changes {
+            self.change(id, |worker| worker.set_paused(is_paused, now_ms));
         }
         changes
     }
@@ -374,11 +385,11 @@ impl WorkerRoster {
         self.workers.get(id).into_iter().flat_map(|worker| &worker.claims).copied().collect()
     }
 
-    /// Removes and returns the claims of the workers that are back. A worker that is catching up keeps its claims.
+    /// Removes and returns the claims of the workers that are back. A worker that is paused or catching up keeps its claims.
     pub(crate) fn take_due_claims(&mut self) -> Vec<(NodeId, BTreeSet<ReplicaId>)> {
         let mut due = Vec::new();
         self.claimants.retain(|id| {
-            let Some(worker) = self.workers.get_mut(id).filter(|worker| worker.is_alive()) else {
+            let Some(worker) = self.workers.get_mut(id).filter(|worker| worker.is_alive() && !worker.is_paused()) else {
                 return false;
             };
             if worker.catching_up.is_empty() {
@@ -519,6 +530,7 @@ mod tests {
             topology: CoreTopology::default(),
             process: None,
             follows_pace: false,
+            is_paused: false,
         };
         roster.join(WORKER, arrival, QuarantinedEngines::default(), 0);
         roster

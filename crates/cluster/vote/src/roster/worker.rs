@@ -95,6 +95,8 @@ pub(crate) struct Worker {
     light_per_slot: u32,
     /// A draining worker gets no new leases.
     pub(crate) is_draining: bool,
+    /// Set while its owner has paused the worker. It stays set after a disconnection.
+    pub(super) paused_since_ms: Option<u64>,
     /// The moving average of the compute time of light tasks. `None` before the first such ballot.
     pace_us: Option<u64>,
     /// Determines the number of extra leases. A quick ballot adds one, and a slower ballot subtracts the
@@ -109,6 +111,8 @@ pub struct WorkerRecord {
     pub liveness: Liveness,
     /// A draining worker gets no new leases.
     pub draining: bool,
+    /// Whether the worker is connected, and its owner has paused it.
+    pub paused: bool,
     pub leases: u64,
     /// Ballots counted.
     pub ballots: u64,
@@ -152,6 +156,7 @@ impl Worker {
             questions: 0,
             light_per_slot: LIGHT_PER_HEAVY,
             is_draining: false,
+            paused_since_ms: None,
             light: 0,
             pace_us: None,
             quick_ballots: 0,
@@ -186,6 +191,25 @@ impl Worker {
         self.connected && self.liveness == Liveness::Alive
     }
 
+    pub(crate) fn is_paused(&self) -> bool {
+        self.paused_since_ms.is_some()
+    }
+
+    /// A pause that goes on keeps its beginning.
+    pub(super) fn set_paused(&mut self, is_paused: bool, now_ms: u64) {
+        self.paused_since_ms = is_paused.then(|| self.paused_since_ms.unwrap_or(now_ms));
+    }
+
+    /// Returns whether the worker is draining or paused.
+    pub(crate) fn is_off_duty(&self) -> bool {
+        self.is_draining || self.is_paused()
+    }
+
+    /// The time since which the worker is absent or paused.
+    pub(crate) fn away_since_ms(&self) -> Option<u64> {
+        self.absence.map(|absence| absence.since_ms).or(self.paused_since_ms)
+    }
+
     pub(crate) fn has_device(&self, engine: Engine, device: &str) -> bool {
         self.engines.iter().any(|(own, on)| *own == engine && **on == *device)
     }
@@ -200,11 +224,11 @@ impl Worker {
         self.engines.iter().filter(|(engine, _)| !self.is_quarantined(*engine))
     }
 
-    /// Returns whether the worker can vote: it is alive, is neither draining nor resting, and has an engine
+    /// Returns whether the worker can vote: it is alive, is neither off duty nor resting, and has an engine
     /// outside quarantine.
     pub(crate) fn is_elector(&self) -> bool {
         self.is_alive()
-            && !self.is_draining
+            && !self.is_off_duty()
             && !self.failures.is_resting()
             && self.usable_engines().next().is_some()
     }
@@ -310,6 +334,7 @@ impl Worker {
             connected: self.connected,
             liveness: self.liveness,
             draining: self.is_draining,
+            paused: self.connected && self.is_paused(),
             leases: self.leases.len() as u64,
             ballots: standing.ballots + open_ballots,
             dissents: standing.dissents,

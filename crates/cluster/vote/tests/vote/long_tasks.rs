@@ -200,6 +200,7 @@ impl LongCluster {
                 process: self.processes.get(&worker).copied(),
                 tickets,
                 follows_pace: true,
+                is_paused: self.paused.contains(&worker),
             },
         });
     }
