@@ -207,8 +207,12 @@ async fn a_temporary_refusal_is_logged_once_and_retried() {
         tokio::time::timeout(TIMEOUT, connection.closed()).await.expect("the worker leaves");
     }
     let (_connection, mut stream) = next_hello(&mut listener).await;
-    let welcome =
-        Welcome::Accepted { operator: "ada".to_owned(), heartbeat_ms: 1000, coordinators: Vec::new(), knows_pauses: false };
+    let welcome = Welcome::Accepted {
+        operator: "ada".to_owned(),
+        heartbeat_ms: 1000,
+        coordinators: Vec::new(),
+        knows_pauses: false,
+    };
     stream.writer.send(&welcome).await.expect("the worker listens");
     worker.wait_for("joined");
     worker.interrupt();

@@ -14,6 +14,7 @@
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
 //! | [`card_processes`] | counts the processes of cards as a part of the worker |
 //! | `load` | measures how busy the cores and cards are |
+//! | `halt` | ends the transfers of a paused worker |
 //! | `pieces` | fetches the pieces of a job's files, from the coordinator and from other workers |
 //! | [`programs`] | runs users' programs in sandboxes |
 //! | `screening` | runs the screenings that a coordinator leases |
@@ -33,6 +34,7 @@ pub mod card_processes;
 pub mod config;
 pub mod embedded;
 pub mod executor;
+mod halt;
 pub mod link;
 mod load;
 pub mod machine;

@@ -188,7 +188,8 @@ impl MemberService {
         }
         connection.allow_streams(REQUESTS_MAX);
         let coordinators = self.group().map(|group| group.views().now().addresses()).unwrap_or_default();
-        let welcome = Welcome::Accepted { operator: String::new(), heartbeat_ms: 0, coordinators, knows_pauses: true };
+        let welcome =
+            Welcome::Accepted { operator: String::new(), heartbeat_ms: 0, coordinators, knows_pauses: true };
         if control.writer.send(&welcome).await.is_err() {
             return;
         }

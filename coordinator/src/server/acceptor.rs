@@ -281,7 +281,8 @@ async fn admit(
         connection.allow_streams(client_link::REQUESTS_MAX);
     }
     let heartbeat_ms = shared.heartbeat_ms;
-    let welcome = Welcome::Accepted { operator: operator.clone(), heartbeat_ms, coordinators, knows_pauses: true };
+    let welcome =
+        Welcome::Accepted { operator: operator.clone(), heartbeat_ms, coordinators, knows_pauses: true };
     if let Err(error) = stream.writer.send(&welcome).await {
         return debug!(peer = %peer.short(), %error, "a connection ended at its welcome");
     }

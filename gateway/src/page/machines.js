@@ -20,6 +20,7 @@ const CONDITIONS = {
   outvoted: "outvoted",
   busy: "busy",
   idle: "idle",
+  paused: "paused",
   unknown: "unknown",
 };
 

@@ -32,6 +32,7 @@ function workerState(worker) {
   if (isStale()) return quarantineOf(worker) ? "in quarantine" : "unknown";
   if (!worker.connected) return "gone";
   if (quarantineOf(worker)) return "in quarantine";
+  if (worker.paused && worker.liveness === "alive") return "paused";
   if (worker.draining) return "draining";
   if (worker.liveness !== "alive") return worker.liveness;
   if (worker.failing) return worker.failing.rest_ms === null ? "failing" : "resting";

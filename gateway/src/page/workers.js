@@ -29,7 +29,7 @@ const listOfWorkers = (unitCounts) => ({
     ballots: { show: ({ ballots }) => ballots.toLocaleString() },
     against: { show: ({ dissents }) => coloured(dissents.toLocaleString(), dissents ? "bad" : "") },
   },
-  filterNames: ["here", "busy", "idle", "idle cards", "missing", "quarantined", "failing", "outvoted", "faulty units", "unknown units"],
+  filterNames: ["here", "busy", "idle", "idle cards", "paused", "missing", "quarantined", "failing", "outvoted", "faulty units", "unknown units"],
 });
 
 // Opens the view. The signal `closed` ends its requests.

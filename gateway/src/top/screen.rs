@@ -295,17 +295,19 @@ fn jobs_table(jobs: &[JobStatus], screen_width: usize) -> ScreenTable {
 
 fn workers_table(workers: &[WorkerStatus], is_stale: bool, size: ScreenSize) -> ScreenTable {
     let screen_width = size.columns;
-    let alive = workers.iter().filter(|worker| worker.liveness == Liveness::Alive).count();
+    let alive = workers.iter().filter(|worker| worker.liveness == Liveness::Alive && !worker.paused).count();
     let alive = if is_stale { "only a leader knows which".to_owned() } else { alive.to_string() };
     // The screen may have room for only a few rows, so the workers in trouble come first.
     let mut workers: Vec<_> = workers.iter().collect();
     workers.sort_by_key(|worker| {
         (!has_quarantine(worker), worker.failing.is_none(), worker.faulty_units.is_empty())
     });
+    let paused = workers.iter().filter(|worker| worker.paused && worker.liveness == Liveness::Alive).count();
+    let paused = (paused > 0).then(|| format!("{paused} paused"));
     let failing = workers.iter().filter(|worker| worker.failing.is_some()).count();
     let failing = (failing > 0).then(|| format!("{failing} failing"));
     let faults: Vec<_> =
-        failing.into_iter().chain(workers.iter().flat_map(|worker| faults(worker))).collect();
+        failing.into_iter().chain(workers.iter().flat_map(|worker| faults(worker))).chain(paused).collect();
     let named_faults = if faults.is_empty() { String::new() } else { format!("; {}", faults.join("; ")) };
     let title = format!("workers: {alive} of {} are alive{named_faults}", workers.len());
     workers.truncate(size.rows);
@@ -346,7 +348,7 @@ fn workers_table(workers: &[WorkerStatus], is_stale: bool, size: ScreenSize) -> 
             _ if has_quarantine(worker) || worker.is_resting() => LineStyle::Red,
             _ if worker.failing.is_some() => LineStyle::Yellow,
             _ if worker.dissents > 0 || !worker.faulty_units.is_empty() => LineStyle::Yellow,
-            Liveness::Alive => LineStyle::Plain,
+            Liveness::Alive if !worker.paused => LineStyle::Plain,
             _ => LineStyle::Dim,
         };
         let shown = iter::zip(all_columns, cells)

@@ -15,10 +15,7 @@ use compute::{
 };
 use job::task::Task;
 use tracing::{info, warn};
-use transport::{
-    Connection,
-    blob::{self, BlobError},
-};
+use transport::Connection;
 use wire::{
     audited::Audited,
     domain::Engine,
@@ -27,9 +24,7 @@ use wire::{
     unit::Unit,
 };
 
-use super::{
-    Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, comparison::objection, obtain_task,
-};
+use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, comparison::objection};
 use crate::{
     load::cards::{CardMeter, WorkRoute},
     machine::gpus::{GpuNeed, Gpus},
@@ -56,18 +51,16 @@ impl Executor {
         bytes: Option<Vec<u8>>,
         connection: Connection,
     ) -> Result<Computed, NotComputed> {
-        let failed =
-            |what: &str, error: BlobError| NotComputed::Failed(format!("the {what} did not arrive: {error}"));
-        let task = obtain_task(work.replica.task, bytes, &connection).await?;
+        let task = self.obtain_task(work.replica.task, bytes, &connection).await?;
         // The reservation also covers the fetched blobs.
         let memory = self.reserve(engine::audit_memory_bytes(&task, order.formula), &work).await?;
         let name = BlobName::Outcome(order.outcome);
-        let outcome = blob::fetch(&connection, name, task.outcome_bytes_max()).await;
-        let outcome = outcome.map_err(|error| failed("outcome to be audited", error))?;
+        let outcome =
+            self.fetch(&connection, "outcome to be audited", name, task.outcome_bytes_max()).await?;
         let witness = if task.audits().needs_witness() {
             let name = BlobName::Witness(order.outcome, order.prover);
-            let witness = blob::fetch(&connection, name, task.witness_bytes_max()).await;
-            Some(witness.map_err(|error| failed("witness of the outcome to be audited", error))?)
+            let subject = "witness of the outcome to be audited";
+            Some(self.fetch(&connection, subject, name, task.witness_bytes_max()).await?)
         } else {
             None
         };
@@ -173,7 +166,7 @@ impl SeriesSums for AuditSummer<'_> {
         let terms = range.end.saturating_sub(range.start).max(1);
         let is_faster = |card: &Unit| {
             // Samples do not count as progress.
-            let sampling = Control::default();
+            let sampling = control.aside();
             let on_cores = |terms| CpuSeriesSums.series_residues(series, terms, moduli, &sampling).is_ok();
             let on_card = |terms| {
                 matches!(self.gpus.series_residues(*card, series, terms, moduli, &sampling), Ok(Some(_)))

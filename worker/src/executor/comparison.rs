@@ -14,7 +14,7 @@ use tracing::warn;
 use transport::Connection;
 use wire::{codec, formula::Formula, limits::FINDING_BYTES_MAX};
 
-use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, obtain_task};
+use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork};
 use crate::machine::scan_memory::ScanMemory;
 
 /// Returns the ballot that objects to a task. The replica of an older job just fails.
@@ -64,7 +64,7 @@ impl Executor {
     ) -> Result<Computed, NotComputed> {
         let place: ComparedPlace = codec::decode("place of a comparison", &place, FINDING_BYTES_MAX)
             .map_err(|error| NotComputed::Failed(error.to_string()))?;
-        let task = obtain_task(work.replica.task, task_bytes, &connection).await?;
+        let task = self.obtain_task(work.replica.task, task_bytes, &connection).await?;
         let memory = self.reserve_for(&task, &work).await?;
         let weight = task.weight();
         let control = work.control.clone();

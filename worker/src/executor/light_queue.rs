@@ -157,5 +157,5 @@ fn compute(executor: &Executor, work: ReplicaWork, bytes: &[u8], check: StayChec
         }
         Err(error) => Err(error),
     };
-    Some(Completed { replica, result })
+    Some(Completed { replica, result: result.map_err(|error| error.unless_cancelled(&work.control)) })
 }

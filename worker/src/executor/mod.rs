@@ -68,6 +68,7 @@ use wire::{
 
 use crate::{
     config::WorkerConfig,
+    halt::Halt,
     load::cards::{RoutedTask, WorkRoute},
     machine::{
         gpus::{GpuNeed, Gpus},
@@ -173,6 +174,13 @@ pub enum NotComputed {
     Differs(Box<Difference>),
 }
 
+impl NotComputed {
+    /// A cancellation may break what a computation was using, and that is no failure.
+    fn unless_cancelled(self, control: &Control) -> Self {
+        if control.check().is_ok() || matches!(self, Self::Hardware(_)) { self } else { Self::Cancelled }
+    }
+}
+
 /// The parameters of a leased replica, without its task.
 #[derive(Debug)]
 struct ReplicaWork {
@@ -198,20 +206,6 @@ fn read_task(id: TaskId, bytes: &[u8]) -> Result<Task, NotComputed> {
 /// Decodes a fetched task. The fetch has already checked the bytes against the task's id.
 fn read_fetched_task(bytes: &[u8]) -> Result<Task, NotComputed> {
     Task::from_hashed_bytes(bytes).map_err(|error| NotComputed::Failed(error.to_string()))
-}
-
-/// Returns the lease's inline task, or fetches the task as a blob.
-async fn obtain_task(
-    id: TaskId,
-    bytes: Option<Vec<u8>>,
-    connection: &Connection,
-) -> Result<Task, NotComputed> {
-    if let Some(bytes) = bytes {
-        return read_task(id, &bytes);
-    }
-    let fetched = blob::fetch(connection, BlobName::Task(id.0), TASK_BYTES_MAX as u64).await;
-    let not_arrived = |error| NotComputed::Failed(format!("the task did not arrive: {error}"));
-    read_fetched_task(&fetched.map_err(not_arrived)?)
 }
 
 /// Returns the `Control` for a computation, with the fault that the drill plants in it.
@@ -258,6 +252,7 @@ pub struct Executor {
     programs: Option<Arc<programs::ProgramCache>>,
     pieces: Arc<PieceCache>,
     pub(crate) scans: Arc<ScanMemory>,
+    halt: Halt,
     behaviour: DrillBehaviour,
     /// Counts outcomes, for a drill that starts lying after a given number.
     outcomes: Arc<AtomicU64>,
@@ -285,10 +280,10 @@ impl Executor {
         let pools = Arc::new(ComputePools::new(threads, Arc::clone(&units.threads))?);
         let slots_total = config.slots() as usize;
         let gpus = Arc::clone(&config.gpus);
-        let programs = config
-            .sandboxes
-            .as_ref()
-            .map(|sandboxes| Arc::new(programs::ProgramCache::new(Arc::clone(sandboxes), runtime.clone())));
+        let halt = Halt::default();
+        let programs = config.sandboxes.as_ref().map(|sandboxes| {
+            Arc::new(programs::ProgramCache::new(Arc::clone(sandboxes), halt.clone(), runtime.clone()))
+        });
         let author = CheckpointAuthor::Worker(key.node_id(), MachineIdentity::own());
         let room = Arc::clone(store.room());
         let checkpoints = CheckpointStore::open(Arc::clone(&room), author, config.checkpoint_every);
@@ -311,7 +306,13 @@ impl Executor {
             has_cards: !gpus.cards().is_empty(),
             gpus,
             programs,
-            pieces: Arc::new(PieceCache::open(room, key, config.shares_files.then_some(&config.connection))),
+            pieces: Arc::new(PieceCache::open(
+                room,
+                key,
+                config.shares_files.then_some(&config.connection),
+                halt.clone(),
+            )),
+            halt,
             scans: Arc::new(ScanMemory::new(threads)),
             behaviour,
             outcomes,
@@ -364,6 +365,30 @@ impl Executor {
         self.pieces.distrust();
         let programs = self.programs.as_ref().map_or(Ok(()), |programs| programs.drop_caches());
         programs.and(self.checkpoints.clear()).and(self.gpus.drop_caches())
+    }
+
+    /// Ends all transfers until [`Executor::end_halt`]. The caller has cancelled the tasks.
+    pub(crate) fn halt(&self) {
+        self.halt.set(true);
+    }
+
+    pub(crate) fn end_halt(&self) {
+        self.halt.set(false);
+        self.gpus.reclaim();
+    }
+
+    /// Ends the processes of cards and sandboxes, and frees the memory that no computation uses.
+    pub(crate) fn release(&self) {
+        self.gpus.release();
+        let sandboxes = self.programs.as_ref().map(|programs| programs.release());
+        let scans = Arc::clone(&self.scans);
+        // Ending processes and returning gigabytes takes a while.
+        self.runtime.spawn_blocking(move || {
+            drop(sandboxes);
+            scans.clear();
+            arithmetic::product::drop_tables();
+            arithmetic::product::release();
+        });
     }
 
     /// Starts executing `leases`. Results arrive on the `completed` channel. Tasks too large to fit in a
@@ -428,12 +453,41 @@ impl Executor {
     {
         let replica = work.replica;
         let completed = self.completed.clone();
+        let control = work.control.clone();
         let future = future(work);
         self.runtime.spawn(async move {
-            let result = future.await;
+            let result = future.await.map_err(|error| error.unless_cancelled(&control));
             // The receiver is closed only when the worker stops.
             let _ = completed.send(vec![Completed { replica, result }]).await;
         });
+    }
+
+    /// Returns the lease's inline task, or fetches the task as a blob.
+    async fn obtain_task(
+        &self,
+        id: TaskId,
+        bytes: Option<Vec<u8>>,
+        connection: &Connection,
+    ) -> Result<Task, NotComputed> {
+        match bytes {
+            Some(bytes) => read_task(id, &bytes),
+            None => read_fetched_task(
+                &self.fetch(connection, "task", BlobName::Task(id.0), TASK_BYTES_MAX as u64).await?,
+            ),
+        }
+    }
+
+    /// Fetches a blob, which a failure calls `subject`.
+    async fn fetch(
+        &self,
+        connection: &Connection,
+        subject: &str,
+        name: BlobName,
+        bytes_max: u64,
+    ) -> Result<Bytes, NotComputed> {
+        let fetched = self.halt.interrupts(blob::fetch(connection, name, bytes_max)).await;
+        let not_arrived = |error| NotComputed::Failed(format!("the {subject} did not arrive: {error}"));
+        fetched.ok_or(NotComputed::Cancelled)?.map_err(not_arrived)
     }
 
     async fn fetch_and_execute(
@@ -442,7 +496,7 @@ impl Executor {
         bytes: Option<Vec<u8>>,
         connection: Connection,
     ) -> Result<Computed, NotComputed> {
-        let task = obtain_task(work.replica.task, bytes, &connection).await?;
+        let task = self.obtain_task(work.replica.task, bytes, &connection).await?;
         drop(connection);
         self.execute(task, work).await
     }

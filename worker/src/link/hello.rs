@@ -86,7 +86,12 @@ mod tests {
             capabilities: worker_capabilities(&[]),
             wrong_cards: Vec::new(),
             drops_caches: true,
-            continuity: WorkerContinuity { process: Some(u64::MAX), tickets, follows_pace: true, paused: true },
+            continuity: WorkerContinuity {
+                process: Some(u64::MAX),
+                tickets,
+                follows_pace: true,
+                paused: true,
+            },
             topology: CoreTopology::default(),
         };
         let opening = fit_into_frame(Hello::new(None, Introduction::Worker(introduction)));

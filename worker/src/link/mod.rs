@@ -10,7 +10,7 @@ mod own_peer;
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use transport::{
@@ -47,6 +47,8 @@ pub enum LinkEvent {
         operator: String,
         /// The heartbeat interval that the coordinator requests.
         heartbeat: Duration,
+        /// Whether the coordinator understands that a worker is paused.
+        knows_pauses: bool,
     },
     Message(CoordinatorMessage),
     Down,
@@ -103,10 +105,13 @@ async fn stay_connected(
                 }
                 continue;
             }
-            SessionEnd::Rejoining => {
+            SessionEnd::Rejoining { knows_pauses } => {
                 has_joined = true;
                 if events.send(LinkEvent::Down).await.is_err() {
                     return;
+                }
+                if !knows_pauses {
+                    stop.run_until_cancelled(until_resumed(&mut config.is_paused)).await;
                 }
                 continue;
             }
@@ -157,12 +162,21 @@ async fn stay_connected(
     }
 }
 
+async fn until_resumed(is_paused: &mut watch::Receiver<bool>) {
+    if is_paused.wait_for(|is_paused| !is_paused).await.is_err() {
+        std::future::pending::<()>().await;
+    }
+}
+
 enum SessionEnd {
     Stopped,
     /// Another coordinator of the group is the leader.
     LeaderChanged,
-    /// The worker has ended the session, to introduce itself anew.
-    Rejoining,
+    /// The worker has ended the session, to introduce itself anew. A paused worker stays away from a coordinator that knows
+    /// no pauses.
+    Rejoining {
+        knows_pauses: bool,
+    },
     /// A spare listens at the coordinator's address, or a coordinator with a new key.
     MetSpare,
     /// The worker joined, and then lost the connection.
@@ -264,6 +278,7 @@ struct Joined {
     heartbeat_ms: u64,
     /// The addresses of the coordinator's group.
     coordinators: Vec<String>,
+    knows_pauses: bool,
 }
 
 async fn run_session(
@@ -305,7 +320,7 @@ async fn run_session(
             return SessionEnd::LeaderChanged;
         }
     };
-    let Joined { connection, mut stream, operator, heartbeat_ms, coordinators } = joined;
+    let Joined { connection, mut stream, operator, heartbeat_ms, coordinators, knows_pauses } = joined;
     // Track even a group of one, because it may gain members.
     if !coordinators.is_empty()
         && (group.watch.is_none() || coordinators.join(",") != config.coordinator.address)
@@ -318,7 +333,7 @@ async fn run_session(
     info!(coordinator = %address, %operator, "joined");
     let (outbox, messages) = mpsc::channel(PEER_QUEUE_MAX);
     let heartbeat = heartbeat_interval(heartbeat_ms);
-    let up = LinkEvent::Up { outbox, connection: connection.clone(), operator, heartbeat };
+    let up = LinkEvent::Up { outbox, connection: connection.clone(), operator, heartbeat, knows_pauses };
     if events.send(up).await.is_err() {
         return SessionEnd::Stopped;
     }
@@ -327,7 +342,7 @@ async fn run_session(
         written = write_messages(&mut stream.writer, messages) => {
             let Err(reason) = written else {
                 connection.close(CloseCode::Finished, "the worker joins again");
-                return SessionEnd::Rejoining;
+                return SessionEnd::Rejoining { knows_pauses };
             };
             reason
         }
@@ -394,8 +409,8 @@ async fn join(
         Err(error) => return Err(failed(error.to_string())),
     };
     match stream.reader.require_within::<Welcome>(WELCOME_TIMEOUT).await {
-        Ok(Welcome::Accepted { operator, heartbeat_ms, coordinators }) => {
-            Ok(Joined { connection, stream, operator, heartbeat_ms, coordinators })
+        Ok(Welcome::Accepted { operator, heartbeat_ms, coordinators, knows_pauses }) => {
+            Ok(Joined { connection, stream, operator, heartbeat_ms, coordinators, knows_pauses })
         }
         Ok(Welcome::Refused { reason, temporary, coordinators, .. }) => {
             let kind = match temporary {

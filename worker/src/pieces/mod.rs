@@ -29,7 +29,10 @@ use transport::{
 use wire::{digest::Digest, identity::SecretKey, limits::PIECE_BYTES_MAX, message::BlobName};
 
 use self::sharing::{PieceExchange, PieceOffer};
-use crate::room::{DiskRoom, RoomHold, WriteNeed};
+use crate::{
+    halt::Halt,
+    room::{DiskRoom, RoomHold, WriteNeed},
+};
 
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -83,7 +86,12 @@ impl Drop for ArrivingPiece<'_> {
 
 impl PieceCache {
     /// `sharing` is `None` if this worker exchanges no pieces with others.
-    pub(crate) fn open(room: Arc<DiskRoom>, key: &SecretKey, exchange: Option<&ConnectionConfig>) -> Self {
+    pub(crate) fn open(
+        room: Arc<DiskRoom>,
+        key: &SecretKey,
+        exchange: Option<&ConnectionConfig>,
+        halt: Halt,
+    ) -> Self {
         let directory = room.state_dir().join("pieces");
         let store = Arc::new(BlobStore::spilling(directory.clone(), 0));
         store.remove_unfinished(SystemTime::now());
@@ -93,6 +101,7 @@ impl PieceCache {
             store: Arc::clone(&store),
             arriving: watch::Sender::default(),
             coordinator: watch::Sender::new(None),
+            halt,
         });
         let exchange =
             exchange.map(|config| PieceExchange::new(key.clone(), config.clone(), Arc::clone(&offer)));
@@ -126,11 +135,12 @@ impl PieceCache {
         if !wanted.is_empty() {
             let _turn = self.fetching.lock().await;
             let fetches = stream::iter(wanted).map(|digest| self.obtain_one(digest, &pieces, is_wanted));
-            let origins = fetches.buffer_unordered(FETCHES_MAX).try_collect::<Vec<_>>().await;
+            let fetches = fetches.buffer_unordered(FETCHES_MAX).try_collect::<Vec<_>>();
+            let origins = self.offer.halt.interrupts(fetches).await;
             if let Some(exchange) = &self.exchange {
                 exchange.hang_up().await;
             }
-            let origins = origins?;
+            let origins = origins.ok_or(PieceFetchError::Cancelled)??;
             let [from_disk, from_peers, from_coordinator] =
                 [PieceOrigin::Disk, PieceOrigin::Worker, PieceOrigin::Coordinator]
                     .map(|origin| origins.iter().filter(|found| **found == origin).count());

@@ -36,6 +36,8 @@ use wire::{
     message::BlobName,
 };
 
+use crate::halt::Halt;
+
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time that a partner gets for one piece, and the part of it in which it may still be fetching the piece itself.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(25);
@@ -53,6 +55,8 @@ pub(crate) struct PieceOffer {
     pub(crate) arriving: watch::Sender<BTreeSet<Digest>>,
     /// The connection to the coordinator, while there is one.
     pub(crate) coordinator: watch::Sender<Option<Connection>>,
+    /// A paused worker offers nothing.
+    pub(crate) halt: Halt,
 }
 
 #[derive(Debug)]
@@ -178,6 +182,6 @@ impl BlobSource for PieceOffer {
         let BlobName::AttachedFile(piece) = name else { return Ok(None) };
         let mut arriving = self.arriving.subscribe();
         let _ = timeout(ARRIVAL_TIMEOUT, arriving.wait_for(|arriving| !arriving.contains(&piece))).await;
-        self.store.open(&piece).await
+        self.halt.interrupts(self.store.open(&piece)).await.unwrap_or(Ok(None))
     }
 }

@@ -29,7 +29,7 @@ use wire::{
     message::BlobName,
 };
 
-use crate::pieces::PieceCache;
+use crate::{halt::Halt, pieces::PieceCache};
 
 pub use local::{LocalPrograms, LocalRunError, RepeatedTask};
 pub use sandboxes::{NoSandbox, Sandboxes};
@@ -47,12 +47,13 @@ pub(crate) struct ProgramCache {
     files: Mutex<Arc<Mutex<RecentFiles>>>,
     /// The most recent connection to the coordinator.
     connection: Mutex<Option<Connection>>,
+    halt: Halt,
     runtime: Handle,
 }
 
 impl ProgramCache {
-    pub(crate) fn new(sandboxes: Arc<Sandboxes>, runtime: Handle) -> Self {
-        Self { sandboxes, files: Mutex::default(), connection: Mutex::default(), runtime }
+    pub(crate) fn new(sandboxes: Arc<Sandboxes>, halt: Halt, runtime: Handle) -> Self {
+        Self { sandboxes, files: Mutex::default(), connection: Mutex::default(), halt, runtime }
     }
 
     pub(crate) fn connect(&self, connection: &Connection) {
@@ -68,12 +69,20 @@ impl ProgramCache {
         self.sandboxes.review_memory(threads);
     }
 
+    /// Drops the jobs' files. Dropping the result ends the idle sandboxes, and frees the prepared states.
+    pub(crate) fn release(&self) -> impl Send + use<> {
+        *self.files.lock().unwrap_or_else(PoisonError::into_inner) = Arc::default();
+        self.sandboxes.release()
+    }
+
     fn fetch(&self, name: BlobName, bytes_max: u64) -> Result<bytes::Bytes, NotRun> {
         let connection = self.connection.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let connection =
             connection.ok_or_else(|| NotRun::Failed("no coordinator is connected".to_owned()))?;
-        let fetched = self.runtime.block_on(blob::fetch(&connection, name, bytes_max));
-        fetched.map_err(|error| NotRun::Failed(format!("an input of the task did not arrive: {error}")))
+        let fetched = self.runtime.block_on(self.halt.interrupts(blob::fetch(&connection, name, bytes_max)));
+        fetched
+            .ok_or(NotRun::Cancelled)?
+            .map_err(|error| NotRun::Failed(format!("an input of the task did not arrive: {error}")))
     }
 }
 

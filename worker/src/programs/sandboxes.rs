@@ -156,6 +156,15 @@ impl Sandboxes {
         }
     }
 
+    /// Cancels all launches, compilations and preparations. Returns the idle processes and the prepared states, for the
+    /// caller to drop. The machine code on the disk stays.
+    pub(crate) fn release(&self) -> impl Send + use<> {
+        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let fresh = current.emptied();
+        current.pool.close();
+        std::mem::replace(&mut *current, fresh)
+    }
+
     /// The sandbox binary.
     #[must_use]
     pub fn executable(&self) -> &Path {

@@ -42,7 +42,12 @@ impl Service {
         replicas.sort_by_key(|replica| !ticketed.contains(replica));
         replicas.truncate(RESUMES_MAX);
         let tickets = self.tickets.iter().rev().map(|held| held.sealed.clone()).collect();
-        let continuity = WorkerContinuity { process: Some(self.process_number), tickets, follows_pace: true };
+        let continuity = WorkerContinuity {
+            process: Some(self.process_number),
+            tickets,
+            follows_pace: true,
+            paused: self.is_halted(),
+        };
         Resumption { replicas, continuity }
     }
 

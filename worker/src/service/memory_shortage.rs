@@ -27,7 +27,10 @@ impl Service {
 
     /// Runs with each round of chores.
     pub(super) async fn review_memory(&mut self) {
-        self.yield_to_owner().await;
+        // A paused worker is freeing its memory anyway, and keeps its claims.
+        if !self.is_halted() {
+            self.yield_to_owner().await;
+        }
         let shortage = &mut self.memory_shortage;
         let fits = shortage.needed_bytes.is_some_and(|bytes| self.executor.fits_again(bytes));
         shortage.fitting_rounds = if fits { shortage.fitting_rounds.saturating_add(1) } else { 0 };

@@ -9,6 +9,7 @@ mod ballot_cache;
 mod continuity;
 pub mod correction;
 mod memory_shortage;
+mod pause;
 mod quorums;
 mod tickets;
 mod timers;
@@ -49,6 +50,7 @@ use self::{
     ballot_batcher::BallotBatcher,
     ballot_cache::{BallotCache, ComputationKey},
     memory_shortage::MemoryShortage,
+    pause::Pause,
     quorums::Quorums,
     tickets::Tickets,
     timers::{Timer, Timers},
@@ -171,6 +173,8 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         hardware_fault: None,
         at_work: AtWork::default(),
         drain: Drain::No,
+        pause: Pause::No,
+        has_halted_since_hello: false,
     };
     if config.persistent {
         let author = CheckpointAuthor::Worker(service.key.node_id(), MachineIdentity::own());
@@ -182,7 +186,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     // The restored ballots hold their outcomes by now.
     room.trim();
     let _tidying = AbortOnDropHandle::new(task::spawn(keep_tidy(room)));
-    let result = service.event_loop(link_events, completions, corrections, &config.drain, &stop).await;
+    let result = service.event_loop(link_events, completions, corrections, &config, &stop).await;
     stop.cancel();
     service.stop_computing();
     service.store_all_tickets().await;
@@ -258,6 +262,8 @@ struct Service {
     hardware_fault: Option<HardwareFault>,
     at_work: AtWork,
     drain: Drain,
+    pause: Pause,
+    has_halted_since_hello: bool,
 }
 
 /// The progress of a graceful shutdown.
@@ -288,6 +294,9 @@ struct CoordinatorSession {
     connection: Connection,
     /// Whether the worker knows which of its units this coordinator has in quarantine.
     knows_quarantines: bool,
+    knows_pauses: bool,
+    /// The bytes that a paused worker had sent at the last round of chores.
+    paused_sent_bytes: Option<u64>,
 }
 
 impl Service {
@@ -296,10 +305,13 @@ impl Service {
         mut link_events: mpsc::Receiver<LinkEvent>,
         mut completions: mpsc::Receiver<Vec<Completed>>,
         mut corrections: mpsc::Receiver<(ReplicaId, Digest)>,
-        drain: &CancellationToken,
+        config: &WorkerConfig,
         stop: &CancellationToken,
     ) -> Result<(), WorkerError> {
-        let mut drain = std::pin::pin!(drain.cancelled());
+        let mut drain = std::pin::pin!(config.drain.cancelled());
+        let mut is_paused = config.is_paused.clone();
+        let starts_paused = *is_paused.borrow_and_update();
+        self.set_paused(starts_paused).await;
         let mut gpu_changes = self.gpus.changes();
         loop {
             tokio::select! {
@@ -330,6 +342,11 @@ impl Service {
                     self.send(WorkerMessage::Corrected { replica, digest }).await;
                 }
                 Ok(()) = gpu_changes.changed() => self.rejoin_if_gpus_changed(),
+                Ok(()) = is_paused.changed() => {
+                    let is_paused = *is_paused.borrow_and_update();
+                    self.set_paused(is_paused).await;
+                }
+                () = self.pause.saved() => self.halt().await,
                 () = &mut drain, if self.drain == Drain::No => {
                     self.drain = Drain::Working;
                     if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
@@ -356,6 +373,7 @@ impl Service {
         self.executor.review_caches();
         self.review_tickets();
         self.store_lasting_tickets();
+        self.do_paused_chores();
     }
 
     /// Returns whether the coordinator awaits a ballot from this worker or may still fetch a long outcome
@@ -380,8 +398,9 @@ impl Service {
         }
     }
 
+    /// Leaves out the replicas that a pause has cancelled.
     fn running_in_order(&self) -> BTreeMap<&ReplicaId, &RunningReplica> {
-        self.running.iter().collect()
+        self.running.iter().filter(|(_, running)| running.control.check().is_ok()).collect()
     }
 
     fn stop_computing(&self) {
@@ -403,12 +422,19 @@ impl Service {
         match event {
             LinkEvent::Introducing(reply) => {
                 self.refresh_engines();
+                self.has_halted_since_hello = false;
                 // The link may have abandoned the attempt by now.
                 let _ = reply.send(self.resumption());
             }
-            LinkEvent::Up { outbox, connection, operator, heartbeat } => {
+            LinkEvent::Up { outbox, connection, operator, heartbeat, knows_pauses } => {
                 self.executor.connect(Some(&connection));
-                self.session = Some(CoordinatorSession { outbox, connection, knows_quarantines: false });
+                self.session = Some(CoordinatorSession {
+                    outbox,
+                    connection,
+                    knows_quarantines: false,
+                    knows_pauses,
+                    paused_sent_bytes: None,
+                });
                 self.timers.begin_session(heartbeat);
                 self.domain.operator = operator.into();
                 let computing =
@@ -419,6 +445,7 @@ impl Service {
                 let cast = self.uncounted.iter().filter(|(replica, _)| !self.restored.contains(replica));
                 self.batcher.enqueue(cast.flat_map(|(_, vote)| vote).cloned());
                 self.rejoin_if_gpus_changed();
+                self.report_pause().await;
             }
             LinkEvent::Down => {
                 self.executor.connect(None);
@@ -543,6 +570,10 @@ impl Service {
                     continue;
                 }
             }
+            if self.is_halted() {
+                // The coordinator leases it again when the pause ends.
+                continue;
+            }
             let control = control_of(&self.behaviour);
             let running =
                 RunningReplica { control: control.clone(), witness: lease.witness, key, started_as: replica };
@@ -557,7 +588,9 @@ impl Service {
             self.review_tickets();
         }
         self.executor.screenings.set_leases_in_progress(self.running.len());
-        self.executor.start(to_compute, &self.engines, &connection);
+        if !self.is_halted() {
+            self.executor.start(to_compute, &self.engines, &connection);
+        }
     }
 
     /// Reassigns a running computation to the new `lease`, and returns whether it did. A new leader
@@ -643,7 +676,10 @@ impl Service {
         for Completed { replica, result } in completed {
             let replica = self.reassigned.remove(&replica).unwrap_or(replica);
             if matches!(result, Err(NotComputed::Cancelled)) {
-                // The same replica may be running again if its job was paused and resumed.
+                // The same replica may be running again after a pause of its job or of this worker.
+                if self.running.get(&replica).is_some_and(|running| running.control.check().is_err()) {
+                    self.running.remove(&replica);
+                }
                 continue;
             }
             // A cancelled replica is not in the map, and needs no ballot.
@@ -764,13 +800,16 @@ impl Service {
         // An idle worker also sends a heartbeat, with an empty list.
         let (first, rest) = running.split_at(running.len().min(HEARTBEAT_REPLICAS_MAX));
         for part in std::iter::once(first).chain(rest.chunks(HEARTBEAT_REPLICAS_MAX)) {
-            let draining = self.drain != Drain::No;
+            let paused = self.is_halted();
+            let knows_pauses = self.session.as_ref().is_some_and(|session| session.knows_pauses);
+            let draining = self.drain != Drain::No || paused && !knows_pauses;
             let stderr = std::mem::take(&mut stderr);
             let load = load.take();
             let details = self.details_of(part);
             self.send(WorkerMessage::Heartbeat {
                 in_progress: part.to_vec(),
                 draining,
+                paused,
                 stderr,
                 load,
                 details,

@@ -132,6 +132,16 @@ impl CheckpointStore {
         }
     }
 
+    /// Makes the running computations write checkpoints at their next opportunity, or return to their interval. Returns
+    /// whether any is running.
+    pub(crate) fn set_urgent(&self, is_urgent: bool) -> bool {
+        let in_use = self.in_use();
+        for checkpoints in in_use.values().filter_map(|owner| owner.control.checkpoints()) {
+            checkpoints.set_urgent(is_urgent);
+        }
+        !in_use.is_empty()
+    }
+
     fn remove_expired(&self) {
         let oldest = SystemTime::now().checked_sub(CHECKPOINT_AGE_MAX);
         for (directory, modified) in self.directories() {

@@ -150,8 +150,12 @@ impl LinkServer {
             }
         };
         let admitted = || self.admitted(connection.peer(), &operator, address.clone());
-        let welcome =
-            Welcome::Accepted { operator: operator.clone(), heartbeat_ms: REPORT_INTERVAL_MS, coordinators, knows_pauses: true };
+        let welcome = Welcome::Accepted {
+            operator: operator.clone(),
+            heartbeat_ms: REPORT_INTERVAL_MS,
+            coordinators,
+            knows_pauses: true,
+        };
         if stream.writer.feed(&welcome).await.is_ok() && stream.writer.send(&admitted()).await.is_ok() {
             self.exchange(&connection, &mut stream, orders, &reports, &admitted).await;
         }

@@ -75,6 +75,10 @@ impl Core {
         let Some(connected) = self.connections.worker_mut(worker) else { return };
         if std::mem::replace(&mut connected.is_paused, paused) != paused {
             self.log_pause(worker, paused);
+            if paused {
+                // The timeline would otherwise show the replicas as lost.
+                self.timeline.cancel_all(worker, self.clock.now_ms());
+            }
             self.apply_or_log(Input::WorkerPaused { worker, paused });
         }
     }

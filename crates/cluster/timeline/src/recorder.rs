@@ -222,6 +222,18 @@ impl Timeline {
         }
     }
 
+    /// Ends the bars of all running replicas of a worker as cancelled.
+    pub fn cancel_all(&mut self, worker: NodeId, now_ms: u64) {
+        for job in self.jobs.values_mut() {
+            let is_running = |each: &mut FollowedReplica| each.worker == worker && each.is_running();
+            for mut ended in job.tasks.values_mut().flat_map(|task| task.replicas.extract_if(.., is_running))
+            {
+                ended.end(ReplicaState::Cancelled, &mut job.counts, now_ms);
+                self.workers.file(worker, ended.bar, now_ms);
+            }
+        }
+    }
+
     /// Notes that a worker has been silent since `heard_ms`. It takes some seconds to notice that, and the replicas that
     /// were cancelled meanwhile were lost too.
     pub fn lose(&mut self, worker: NodeId, heard_ms: u64) {

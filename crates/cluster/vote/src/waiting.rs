@@ -129,9 +129,7 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
         records.find_map(|record| record.quarantine).map(|quarantine| quarantine.reason)
     });
     Some(match missing {
-        _ if !quarantined.is_empty() => {
-            waits_for_readmission(index, quarantined.len(), alive.len(), reason)
-        }
+        _ if !quarantined.is_empty() => waits_for_readmission(index, quarantined.len(), alive.len(), reason),
         Some(axis) => waits_for_distinct(index, axis, &alive),
         None => waits_for_more(index, alive.len(), tally),
     })

@@ -38,13 +38,14 @@ pub(super) type WorkerFilter = fn(&SeenWorker<'_>) -> bool;
 const SHARED_CELLS: usize = 1024;
 
 const UNKNOWN_UNITS: &str = "unknown units";
-const FILTERS: [(&str, WorkerFilter); 10] = [
+const FILTERS: [(&str, WorkerFilter); 11] = [
     ("here", is_here),
     ("busy", is_busy),
-    ("idle", |worker| is_here(worker) && !is_busy(worker)),
+    ("idle", |worker| is_here(worker) && !is_busy(worker) && !is_paused(worker)),
     ("idle cards", |worker| {
         worker.status.load.iter().flat_map(|load| &load.cards).any(|card| card.idle_reason.is_some())
     }),
+    ("paused", is_paused),
     ("missing", is_missing),
     ("quarantined", |worker| is_quarantined(worker) || has_held_unit(worker)),
     ("failing", is_failing),
@@ -61,9 +62,13 @@ pub(super) fn is_missing(worker: &SeenWorker<'_>) -> bool {
     worker.is_current && !is_here(worker)
 }
 
+fn is_paused(worker: &SeenWorker<'_>) -> bool {
+    is_here(worker) && worker.status.paused
+}
+
 /// A worker with short tasks may hold no lease at one moment, but has a rate.
 pub(super) fn is_busy(worker: &SeenWorker<'_>) -> bool {
-    is_here(worker) && (worker.status.leases > 0 || !worker.status.rates.is_empty())
+    is_here(worker) && !is_paused(worker) && (worker.status.leases > 0 || !worker.status.rates.is_empty())
 }
 
 pub(super) fn is_quarantined(worker: &SeenWorker<'_>) -> bool {
@@ -96,6 +101,7 @@ enum WorkerCondition {
     Outvoted,
     Busy,
     Idle,
+    Paused,
     Unknown,
 }
 
@@ -106,6 +112,7 @@ fn condition(worker: &SeenWorker<'_>) -> WorkerCondition {
         _ if is_failing(worker) => WorkerCondition::Failing,
         _ if was_wrong(worker) => WorkerCondition::Outvoted,
         _ if is_busy(worker) => WorkerCondition::Busy,
+        _ if is_paused(worker) => WorkerCondition::Paused,
         _ if is_here(worker) => WorkerCondition::Idle,
         _ => WorkerCondition::Unknown,
     }

@@ -2,7 +2,10 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use compute::programs::{NotRun, ProgramLaunch};
@@ -118,6 +121,7 @@ type Compilation = SharedWork<CompiledProgram>;
 pub(super) struct SandboxPool {
     executable: SandboxExecutable,
     code_cache: Option<CodeCacheSettings>,
+    is_closed: AtomicBool,
     idle: Mutex<Vec<LoadedSandbox>>,
     /// The most recent compilations, newest first.
     compilations: Mutex<VecDeque<(CodeId, Arc<Compilation>)>>,
@@ -133,7 +137,22 @@ pub(super) fn count_preparation(reports: &mut [RunReport], preparation: &RunRepo
 
 impl SandboxPool {
     pub(super) fn new(executable: SandboxExecutable, code_cache: Option<CodeCacheSettings>) -> Self {
-        Self { executable, code_cache, idle: Mutex::default(), compilations: Mutex::default() }
+        Self {
+            executable,
+            code_cache,
+            is_closed: AtomicBool::new(false),
+            idle: Mutex::default(),
+            compilations: Mutex::default(),
+        }
+    }
+
+    /// Cancels the pool's requests, including those that no task waits for.
+    pub(super) fn close(&self) {
+        self.is_closed.store(true, Ordering::Relaxed);
+    }
+
+    fn is_open(&self) -> bool {
+        !self.is_closed.load(Ordering::Relaxed)
     }
 
     /// Returns the arguments of [`Self::new`].
@@ -174,6 +193,7 @@ impl SandboxPool {
         mut request: SandboxRequest,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<RunReport>, NotRun> {
+        let is_wanted = &|| self.is_open() && is_wanted();
         // The file must exist until the sandbox has read it.
         let compiled;
         let mut sandbox = if let Some(sandbox) = self.take_idle_with(program.id) {
@@ -241,7 +261,9 @@ impl SandboxPool {
         };
         let pool = Arc::clone(self);
         let own = program.clone();
-        let compilation = Compilation::start(move |is_wanted| pool.compile(&own, request, is_wanted))?;
+        let compilation = Compilation::start(move |is_wanted| {
+            pool.compile(&own, request, &|| pool.is_open() && is_wanted())
+        })?;
         compilations.push_front((program.id, Arc::clone(&compilation)));
         compilations.truncate(COMPILED_MAX);
         Ok(compilation)
@@ -269,7 +291,7 @@ impl SandboxPool {
         request.data.clear();
         // Other sandboxes trust the machine code, so it must come from a process that has never run a program.
         let mut sandbox = LoadedSandbox::start(&self.executable)?;
-        let code = match (sandbox.process.request(&request, &|| true)?, file) {
+        let code = match (sandbox.process.request(&request, &|| self.is_open())?, file) {
             (SandboxResponse::Compiled(bytes), None) => HeldCode::Bytes(bytes),
             (SandboxResponse::Stored { cache_failure }, Some(file)) => {
                 if let Some((reason, cache)) = cache_failure.zip(self.code_cache.as_ref()) {

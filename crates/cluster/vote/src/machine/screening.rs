@@ -215,7 +215,10 @@ impl Machine {
         if self.state.members().revoked.contains(&id) {
             return self.fail_addressed(task, REVOKED.to_owned());
         }
-        let Some(worker) = self.roster.get(&id).filter(|worker| worker.connected && !worker.is_paused()) else { return };
+        let Some(worker) = self.roster.get(&id).filter(|worker| worker.connected && !worker.is_paused())
+        else {
+            return;
+        };
         let Some(screening) = self.screenings.running.get_mut(&task.job) else { return };
         screening.connected.insert(task.index);
         let Some(tally) = self.jobs.tally_mut(task).filter(|tally| tally.is_open()) else { return };

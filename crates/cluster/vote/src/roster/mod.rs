@@ -205,8 +205,17 @@ impl WorkerRoster {
         quarantined: QuarantinedEngines,
         now_ms: u64,
     ) {
-        let Arrival { operator, engines, slots, capabilities, units, topology, process, follows_pace, is_paused } =
-            arrival;
+        let Arrival {
+            operator,
+            engines,
+            slots,
+            capabilities,
+            units,
+            topology,
+            process,
+            follows_pace,
+            is_paused,
+        } = arrival;
         self.workers.entry(id).or_insert_with(Worker::unknown);
         self.change(&id, |worker| {
             worker.introduce(operator, engines, slots);
@@ -389,7 +398,9 @@ impl WorkerRoster {
     pub(crate) fn take_due_claims(&mut self) -> Vec<(NodeId, BTreeSet<ReplicaId>)> {
         let mut due = Vec::new();
         self.claimants.retain(|id| {
-            let Some(worker) = self.workers.get_mut(id).filter(|worker| worker.is_alive() && !worker.is_paused()) else {
+            let Some(worker) =
+                self.workers.get_mut(id).filter(|worker| worker.is_alive() && !worker.is_paused())
+            else {
                 return false;
             };
             if worker.catching_up.is_empty() {

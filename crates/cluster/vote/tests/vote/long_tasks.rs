@@ -77,6 +77,7 @@ pub(crate) struct LongCluster {
     pub(crate) verdicts: BTreeMap<u64, Verdict>,
     pub(crate) paces_ms: BTreeMap<u16, u64>,
     present: BTreeSet<u16>,
+    paused: BTreeSet<u16>,
     processes: BTreeMap<u16, u64>,
     records: Vec<Entry>,
     tasks: HeavyTasks,
@@ -116,6 +117,7 @@ impl LongCluster {
             verdicts: BTreeMap::new(),
             paces_ms: BTreeMap::new(),
             present: BTreeSet::new(),
+            paused: BTreeSet::new(),
             processes: BTreeMap::new(),
             records: Vec::new(),
             tasks: HeavyTasks::default(),
@@ -213,6 +215,19 @@ impl LongCluster {
     pub(crate) fn vanish(&mut self, worker: u16) {
         self.present.remove(&worker);
         self.handle(Input::WorkerLost { worker: id(worker) });
+    }
+
+    /// Pauses a worker, and returns the lease that it has stopped computing.
+    pub(crate) fn pause(&mut self, worker: u16) -> Option<HeldLease> {
+        let held = self.held.remove(&worker);
+        self.paused.insert(worker);
+        self.handle(Input::WorkerPaused { worker: id(worker), paused: true });
+        held
+    }
+
+    pub(crate) fn resume(&mut self, worker: u16) {
+        self.paused.remove(&worker);
+        self.handle(Input::WorkerPaused { worker: id(worker), paused: false });
     }
 
     /// Stops a worker's heartbeats, or lets it send them again.

@@ -19,6 +19,7 @@ mod liveness;
 mod long_tasks;
 mod objections;
 mod pace;
+mod pauses;
 mod properties;
 mod randomness;
 mod restarts;

@@ -19,6 +19,9 @@
 //! conversion, which write no checkpoints, then repeats no summation. A computation shorter than the interval
 //! writes nothing. If the [`CheckpointStorage`] rejects a write, the computation continues without checkpoints.
 //!
+//! A caller that is about to cancel a computation makes its checkpoints [urgent](Checkpoints::set_urgent). A cancelled series
+//! then also saves the finished nodes that were waiting for their siblings.
+//!
 //! # What is checked when a checkpoint is read
 //!
 //! A checkpoint is not trusted:
@@ -63,6 +66,8 @@ const NAME_BYTES_MAX: usize = 64;
 const NUMBERS_RELEASE: &str = "0.2.0";
 /// The maximum number of checkpoints of one computation. A tree never has this many at once.
 const CHECKPOINTS_MAX: usize = 4096;
+/// The interval of urgent checkpoints. Less work is computed again sooner than it is written.
+const URGENT_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A key-value store for checkpoints. Names are short and consist of lowercase letters, digits and hyphens.
 pub trait CheckpointStorage: Debug + Send + Sync {
@@ -130,6 +135,7 @@ struct CheckpointIndex {
     interval: Duration,
     entries: Mutex<BTreeMap<CheckpointKey, WrittenBy>>,
     write_failed: AtomicBool,
+    is_urgent: AtomicBool,
 }
 
 /// Identifies a checkpoint by its stage and the range that it covers.
@@ -176,7 +182,13 @@ impl Checkpoints {
             interval,
             entries: Mutex::new(entries),
             write_failed: AtomicBool::new(false),
+            is_urgent: AtomicBool::new(false),
         }))
+    }
+
+    /// While this is set, the computation saves nearly all its work at the next opportunity.
+    pub fn set_urgent(&self, is_urgent: bool) {
+        self.0.is_urgent.store(is_urgent, Ordering::Relaxed);
     }
 
     /// Returns the stage of this kind and these parameters. Equal arguments identify the same stage.
@@ -268,7 +280,8 @@ impl CheckpointStage<'_> {
     /// Returns whether a checkpoint is due: `unsaved`, the computing time that a crash would lose, has
     /// reached the interval, and no write has failed.
     pub fn is_due(&self, unsaved: Duration) -> bool {
-        unsaved >= self.state.interval && !self.state.write_failed.load(Ordering::Relaxed)
+        let is_urgent = unsaved >= URGENT_INTERVAL && self.state.is_urgent.load(Ordering::Relaxed);
+        (unsaved >= self.state.interval || is_urgent) && !self.state.write_failed.load(Ordering::Relaxed)
     }
 
     /// Returns whether this stage has any checkpoint. If so, its final result is saved too, so that a crash

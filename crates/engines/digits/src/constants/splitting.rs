@@ -253,10 +253,7 @@ impl SplitTree<'_, '_> {
         if range.terms() <= self.leaf_terms_max {
             return self.leaf(range);
         }
-        // A stored node may have lost factors, so no node that is still to be divided comes from a checkpoint.
-        let is_undivided =
-            self.common_factors.as_ref().is_some_and(|factors| range.terms() <= factors.node_terms_max);
-        if range.terms() < CHECKPOINT_TERMS_MIN || is_undivided {
+        if !self.is_checkpointed(range) {
             return self.compute_node(range, needs_p);
         }
         if let Some(node) = self.load(range, needs_p) {
@@ -268,11 +265,30 @@ impl SplitTree<'_, '_> {
         Ok(node)
     }
 
+    /// A stored node may have lost factors, so no node that is still to be divided comes from a checkpoint.
+    fn is_checkpointed(&self, range: Range) -> bool {
+        let is_undivided =
+            self.common_factors.as_ref().is_some_and(|factors| range.terms() <= factors.node_terms_max);
+        range.terms() > self.leaf_terms_max && range.terms() >= CHECKPOINT_TERMS_MIN && !is_undivided
+    }
+
+    /// Passes on the interruption of a node's sibling. After a cancellation, first saves the node if that is due. A
+    /// cancelled computation cannot read numbers from its card.
+    fn save_orphan(&self, range: Range, mut node: SplitNode, interruption: Interrupted) -> Interrupted {
+        let is_on_card =
+            [&node.p, &node.qb, &node.b, &node.t].iter().any(|number| number.mantissa.is_on_card());
+        let is_worth_saving = self.is_checkpointed(range) && !node.unsaved.is_zero() && !is_on_card;
+        if matches!(interruption, Interrupted::Cancelled(_)) && is_worth_saving {
+            self.save(range, &mut node);
+        }
+        interruption
+    }
+
     fn compute_node(&self, range: Range, needs_p: bool) -> Result<SplitNode, Interrupted> {
         if let Some(node) = self.node_on_card(range, needs_p)? {
             return Ok(node);
         }
-        let (left, right) = range.halves();
+        let (first, second) = range.halves();
         let parallel = range.terms() >= PARALLEL_TERMS;
         let child = |child: Range, needs_p: bool| {
             let mut node = self.split(child, needs_p)?;
@@ -285,14 +301,21 @@ impl SplitTree<'_, '_> {
             Ok::<_, Interrupted>(node)
         };
         let (left, right, right_precision) = if self.is_long(range) {
-            let left = child(left, true)?;
+            let left = child(first, true)?;
             let precision = self.precision_after(&left, range, needs_p);
-            let right = child(Range { precision, ..right }, needs_p)?;
+            let right = match child(Range { precision, ..second }, needs_p) {
+                Ok(right) => right,
+                Err(interruption) => return Err(self.save_orphan(first, left, interruption)),
+            };
             self.make_room();
             (left, right, precision)
         } else {
-            let (left, right) = join_if(parallel, || child(left, true), || child(right, needs_p));
-            (left?, right?, range.precision)
+            match join_if(parallel, || child(first, true), || child(second, needs_p)) {
+                (Ok(left), Ok(right)) => (left, right, range.precision),
+                (Ok(left), Err(interruption)) => return Err(self.save_orphan(first, left, interruption)),
+                (Err(interruption), Ok(right)) => return Err(self.save_orphan(second, right, interruption)),
+                (Err(interruption), Err(_)) => return Err(interruption),
+            }
         };
         let started = Instant::now();
         self.progress.merged(range.terms())?;
