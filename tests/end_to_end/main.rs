@@ -9,6 +9,7 @@ mod bad_input;
 mod bounds;
 mod bundles;
 mod card_choice;
+mod card_finding;
 mod card_results;
 mod certificates;
 mod chains;
