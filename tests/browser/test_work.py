@@ -129,6 +129,7 @@ class Work(ViewTest):
         browser.wait(OVER)
         self.assertEqual(browser.text("#statements"), STATEMENT)
         self.assertEqual(browser.text("#conclusion .sentence"), "1093, 3511")
+        browser.wait(says("#job-cards", "from card ("))
         self.assertNotIn("powmod", browser.text("#tasks") + browser.text("#trouble"))
         browser.wait(in_lane(ODD_NAME, ".mark.corrected"))
         browser.point_at(in_lane(ODD_NAME, ".mark.corrected path"))
