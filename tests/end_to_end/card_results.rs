@@ -232,6 +232,16 @@ fn an_idle_card_is_explained_for_each_job_until_the_coordinator_forgets() {
 }
 
 #[test]
+fn the_reason_speaks_only_of_the_tasks_that_a_worker_with_a_card_has_seen() {
+    let mut cards = CardCluster::start(1, "Acme", CardConduct::Right, PlacerOptions::default());
+    let _others = cards.cluster.honest_workers(&["bea"]);
+    assert_eq!(
+        cards.submit("for n in 1..=8000: n^2 % 4 < 2", "tasks = 2"),
+        idle("the tasks that embedded-1 got are too small for one")
+    );
+}
+
+#[test]
 fn a_card_that_fails_is_named_as_the_reason() {
     for (conduct, trouble) in [
         (CardConduct::Declines, "could not compute the tasks"),

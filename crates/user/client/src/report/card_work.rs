@@ -127,7 +127,10 @@ impl CardWork {
         cards.truncate(CARDS_LISTED_MAX);
         let by_card: Vec<_> =
             cards.iter().map(|((holder, device), totals)| totals.report(job, *holder, device)).collect();
-        let reason = idle.as_ref().map(|idle| reason(idle, &job.plan));
+        // Workers without a card may have got larger tasks.
+        let is_of_all_tasks =
+            tasks == 1 || self.voters.keys().all(|voter| job.context.idle_cards.contains_key(voter));
+        let reason = idle.as_ref().map(|idle| reason(idle, &job.plan, is_of_all_tasks));
         let summary = match reason {
             Some(reason) if self.ballots == 0 => format!("No ballot came from a card, since {reason}."),
             Some(reason) => {
@@ -221,13 +224,16 @@ fn card_text(card: &CardReport, all_ballots: u64, marks_software: bool) -> Strin
 
 /// Returns the words that follow `since`. An embedded cluster that has loaded no driver does not know its cards, so the words
 /// for its causes name none.
-fn reason(idle: &IdleCardReport, plan: &Plan) -> String {
+fn reason(idle: &IdleCardReport, plan: &Plan, is_of_all_tasks: bool) -> String {
     let name = &idle.name;
+    let too_small = if is_of_all_tasks {
+        "the tasks are too small for one".to_owned()
+    } else {
+        format!("the tasks that {name} got are too small for one")
+    };
     match idle.cause {
-        IdleCardCause::NoKernel => {
-            plan.kernel_obstacle().unwrap_or_else(|| "the tasks are too small for one".to_owned())
-        }
-        IdleCardCause::TooSmall => "the tasks are too small for one".to_owned(),
+        IdleCardCause::NoKernel => plan.kernel_obstacle().unwrap_or(too_small),
+        IdleCardCause::TooSmall => too_small,
         IdleCardCause::SwitchedOff => "`--no-gpu` forbids that".to_owned(),
         IdleCardCause::NoProcess => {
             "the executable `worker`, which opens cards, is missing or has ended".to_owned()
