@@ -5,7 +5,7 @@ use std::{fs, path::Path, process::Command};
 
 use quorate_tests::{
     cluster::{Cluster, WorkerGpuUse, WorkerSpec, last_json},
-    process::{Process, command, printed, run, until},
+    process::{NO_GPU_RECORDS, Process, command, printed, run, until},
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -278,4 +278,39 @@ fn a_range_on_a_card_resumes_from_its_checkpoint() {
     let log = printed(&run(compute.arg("--out=value")));
     assert!(log.contains("resumed from a checkpoint"), "{log}");
     assert!(fs::read_to_string(driver.0.path().join("value")).expect(&log).contains("400000000"));
+}
+
+#[test]
+fn an_idle_card_is_closed_and_is_tested_again_at_its_next_use_or_fails_like_any_other() {
+    const CLOSED: &str = "is closed until it has work";
+    let Some(driver) = FaultyDriver::with(&[]) else { return };
+    let mut cards = CardCluster::start(&driver, &["--gpu-idle=1s"]);
+    until(|| cards.worker.children().len(), |count| *count == 0);
+    cards.worker.wait_until_printed(CLOSED);
+    assert_eq!(cards.engine_of_a_range(), "gpu");
+    cards.worker.wait_for("ranges passed their known-answer tests");
+    until(|| cards.worker.children().len(), |count| *count == 0);
+    driver.add("full");
+    assert_eq!(cards.engine_of_a_range(), "cpu");
+    assert!(cards.worker.wait_for("leaves service").contains("memory"));
+    cards.end();
+}
+
+#[test]
+fn a_second_command_times_no_variants_but_runs_the_known_answers() {
+    let Some(driver) = FaultyDriver::with(&["submits"]) else { return };
+    let job = driver.0.path().join("hex.toml");
+    fs::write(&job, HEX).expect("writable");
+    let submissions = || {
+        let earlier = driver.strikes("submits").len();
+        let mut compute = driver.load_in(command("worker"));
+        compute.env_remove(NO_GPU_RECORDS).env("XDG_CACHE_HOME", driver.0.path());
+        let log = printed(&run(compute.args(["compute", "--gpu", "--log=worker=debug"]).arg(&job)));
+        assert!(log.contains("passed their known-answer tests") && log.contains("GPU: 1 of 1"), "{log}");
+        driver.strikes("submits").len() - earlier
+    };
+    let first = submissions();
+    let second = submissions();
+    // Each of two variants runs two samples in three rounds.
+    assert!(second + 12 <= first, "{first} and then {second}");
 }

@@ -103,7 +103,10 @@ impl Probe {
             let mut task_s = None;
             for sample in samples {
                 let bytes = memory_bytes(&sample.task, sample.formula, false, threads);
-                let _reserved = memory::reserve_now(bytes, threads).ok()?;
+                let Ok(reserved) = memory::reserve_now(bytes, threads) else { break };
+                if reserved.is_none() && bytes > 0 {
+                    break;
+                }
                 let start = Instant::now();
                 host.install(|| run_on_cpu(&sample.task, sample.formula, control)).ok()?;
                 let elapsed_s = start.elapsed().as_secs_f64();
