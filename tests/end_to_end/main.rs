@@ -57,6 +57,7 @@ mod owners_first;
 mod owners_memory;
 mod packaged_scripts;
 mod partitions;
+mod pauses;
 mod peer_links;
 mod peer_plans;
 mod peer_roles;

@@ -129,7 +129,7 @@ impl ScriptedSession {
     }
 
     /// Returns the next message that `pick` takes, or `None` at the end of the session.
-    fn next<T>(&mut self, mut pick: impl FnMut(WorkerMessage) -> Option<T>) -> Option<T> {
+    pub(crate) fn next<T>(&mut self, mut pick: impl FnMut(WorkerMessage) -> Option<T>) -> Option<T> {
         let picked = async {
             loop {
                 if let Some(picked) = pick(self.stream.reader.next().await.ok()??) {
@@ -174,7 +174,7 @@ impl ScriptedSession {
     }
 
     #[track_caller]
-    fn assert_hello(&self, resumes: &[&Lease], tickets: &[&Lease]) {
+    pub(crate) fn assert_hello(&self, resumes: &[&Lease], tickets: &[&Lease]) {
         let resumes: Vec<_> = resumes.iter().map(|lease| lease.replica).collect();
         let tickets: Vec<_> = tickets.iter().filter_map(|lease| lease.ticket.clone()).collect();
         assert_eq!(self.hello.resumes, resumes);
