@@ -41,7 +41,7 @@ TIMED_MODULES = {
         "addresses", "agreed", "failures", "groups", "histories", "hosts", "key_changes", "locks", "lost_files",
         "maintenance", "outages", "partitions", "peer_links", "peer_plans", "peer_roles", "peer_views", "peers",
         "reconnects", "recovery", "scheduled", "shard_histories", "shards", "slow_links", "tcp", "values", "ways_in",
-        "full_disks", "quotas", "thin_links",
+        "full_disks", "quotas", "thin_links", "worker_status",
     ],
     "python": ["test_changes", "test_locks", "test_outage", "test_participants", "test_peers", "test_shards"],
 }

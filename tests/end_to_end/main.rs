@@ -105,6 +105,7 @@ mod values;
 mod votes;
 mod ways_in;
 mod worker_disk;
+mod worker_status;
 mod worker_tickets;
 mod worker_units;
 mod workload_screening;

@@ -17,7 +17,9 @@ use wire::{
     unit::UnitIdentity,
 };
 
-use crate::{machine::gpus::Gpus, placement::Placer, programs::Sandboxes, turns::Turns};
+use crate::{
+    activity::ActivityMonitor, machine::gpus::Gpus, placement::Placer, programs::Sandboxes, turns::Turns,
+};
 
 /// The bound on the state directory of a worker that has no setting for it.
 pub const DISK_ROOM_BYTES_DEFAULT: u64 = 20_000_000_000;
@@ -78,6 +80,8 @@ pub struct WorkerConfig {
     pub drain: CancellationToken,
     /// While this is true, the worker computes nothing. After the sender has closed, the last value stays.
     pub is_paused: watch::Receiver<bool>,
+    /// The worker tells this what it computes.
+    pub monitor: Arc<ActivityMonitor>,
     /// Whether nothing else runs in this process. All its threads then stay off the cores in quarantine, and not only the
     /// worker's pools.
     pub owns_process: bool,

@@ -66,6 +66,7 @@ impl EmbeddedWorkers {
             persistent: false,
             drain: CancellationToken::new(),
             is_paused: config::never_paused(),
+            monitor: Arc::default(),
             owns_process: false,
         };
         let named = |name: String| WorkerConfig { state_dir: self.dir.join(&name), name, ..common.clone() };

@@ -13,6 +13,7 @@
 //! | [`room`] | bounds the disk space of all that a worker keeps |
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
 //! | [`card_processes`] | counts the processes of cards as a part of the worker |
+//! | [`activity`] | shows the executable what the worker computes |
 //! | `load` | measures how busy the cores and cards are |
 //! | `halt` | ends the transfers of a paused worker |
 //! | `pieces` | fetches the pieces of a job's files, from the coordinator and from other workers |
@@ -29,6 +30,7 @@
 #[macro_use]
 extern crate cli as _;
 
+pub mod activity;
 pub mod alone;
 pub mod card_processes;
 pub mod config;

@@ -86,6 +86,7 @@ impl RestartableCluster {
                 turns: None,
                 drain: CancellationToken::new(),
                 is_paused: worker::config::never_paused(),
+                monitor: Arc::default(),
                 owns_process: false,
                 coordinator: cluster.token(Role::Worker).into(),
                 state_dir: cluster.folder.path().join(name),

@@ -12,7 +12,10 @@ use gpu::{GpuChoice, screening::CardScreeningOptions};
 use job::drill::Misbehaviour;
 use worker::alone::Compute;
 
-use crate::help_examples as examples;
+use crate::{
+    help_examples as examples,
+    owner::{pause::parse_length, search::WorkerChoice},
+};
 
 /// Compute tasks for a cluster, and sign the results
 ///
@@ -31,6 +34,18 @@ pub(crate) struct WorkerArguments {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkerCommand {
+    /// Pause this machine's worker or peer, and free its cores and GPUs
+    ///
+    /// The worker keeps its checkpoints, and the command waits until it has stopped computing. The pause outlasts
+    /// a restart, and replaces an earlier pause. A paused peer goes on coordinating.
+    #[command(after_help = examples::PAUSE)]
+    Pause(WorkerPauseArguments),
+    /// Let this machine's worker or peer compute again after `worker pause`
+    #[command(after_help = examples::RESUME)]
+    Resume(WorkerChoice),
+    /// Show what this machine's worker or peer computes, and what it has contributed
+    #[command(after_help = examples::STATUS)]
+    Status(WorkerStatusArguments),
     /// Compute a job on this machine alone, without a cluster or a vote
     ///
     /// The command prints the time of each phase. It writes no certificate, and writes the value only with
@@ -112,6 +127,27 @@ pub(crate) enum EmbeddedGpuKind {
     Hardware,
     /// A software GPU too, if there is no other. The workers join when the GPUs are open.
     Any,
+}
+
+/// The arguments of `worker pause`.
+#[derive(Debug, Args)]
+pub(crate) struct WorkerPauseArguments {
+    /// End the pause after this time, such as 2h, even if the machine sleeps meanwhile [default: at `worker
+    /// resume`]
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_length)]
+    pub length: Option<Duration>,
+    #[command(flatten)]
+    pub worker: WorkerChoice,
+}
+
+/// The arguments of `worker status`.
+#[derive(Debug, Args)]
+pub(crate) struct WorkerStatusArguments {
+    #[command(flatten)]
+    pub worker: WorkerChoice,
+    /// Print one JSON object
+    #[arg(long)]
+    pub json: bool,
 }
 
 /// The arguments of `worker compute`.

@@ -14,6 +14,27 @@ pub(crate) const WORKER: &str = "Examples:
   # Start a second worker on this machine, which lies, to watch the cluster outvote it
   worker --join @alice.token --state-dir liar --name liar --misbehave wrong-always";
 
+pub(crate) const PAUSE: &str = "Examples:
+  # Get this machine back until you resume the worker
+  worker pause
+
+  # Get it back for two hours
+  worker pause --for 2h
+
+  # Pause only the worker or peer with this state directory
+  worker pause --state-dir second";
+
+pub(crate) const RESUME: &str = "Examples:
+  # Lend this machine again
+  worker resume";
+
+pub(crate) const STATUS: &str = "Examples:
+  # See what this machine computes
+  worker status
+
+  # Print the same for a script
+  worker status --json";
+
 pub(crate) const COMPUTE: &str = "Examples:
   # Compute a job, and write its value to a file
   worker compute jobs/pi-digits.toml --out pi.txt

@@ -50,6 +50,10 @@ use crate::{
         pool::{Admission, GpuPool},
         slot::GpuOptions,
     },
+    owner::{
+        self,
+        attendant::{Attendant, AttendedWorker},
+    },
     rates::measure::MeasureError,
     screen, shared_cards, survey,
 };
@@ -152,6 +156,9 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
     );
     let _awake = computes_throughout.then(StayAwake::begin);
     let ended = match arguments.command {
+        Some(WorkerCommand::Pause(pause)) => Ok(owner::pause::pause(&pause.worker, pause.length)),
+        Some(WorkerCommand::Resume(worker)) => Ok(owner::pause::resume(&worker)),
+        Some(WorkerCommand::Status(status)) => Ok(owner::status::run(&status.worker, status.json)),
         Some(WorkerCommand::Compute(compute)) => compute_alone(&compute),
         Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),
         Some(WorkerCommand::Bench(arguments)) => Ok(bench::run(&arguments)?),
@@ -269,19 +276,19 @@ fn list_adapters(
 fn open_gpus(
     listing: Option<AdapterListing>,
     choices: Vec<GpuChoice>,
-    options: GpuOptions,
+    gpus: &Arc<GpuPool>,
+    drill: Option<MachineFault>,
     state_dir: &Path,
-) -> Result<Arc<GpuPool>, WorkerExitError> {
-    let gpus = Arc::new(GpuPool::new(options));
+) -> Result<(), WorkerExitError> {
     if let Some(listing) = listing {
         let numbers = CardNumbers::in_directory(state_dir);
-        CardFinder::new(Arc::clone(&gpus), choices, numbers).start(listing, Admission::AtOnce);
+        CardFinder::new(Arc::clone(gpus), choices, numbers).start(listing, Admission::AtOnce);
     }
-    let needs_gpu = matches!(options.drill, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
+    let needs_gpu = matches!(drill, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
     if needs_gpu && gpus.in_service().is_empty() {
         return Err(WorkerExitError::DrillNeedsGpu);
     }
-    Ok(gpus)
+    Ok(())
 }
 
 /// Such a drill shows nothing unless the card computes.
@@ -356,14 +363,25 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         }
         return Ok(code.into());
     }
-    let gpus = open_gpus(listing, choices, options, &state_dir)?;
+    let threads = threads.unwrap_or_else(config::threads_available);
+    let attended = AttendedWorker {
+        state_dir,
+        name: arguments.computing.name.unwrap_or_else(cli::host_name),
+        threads,
+        pauses_on_battery: arguments.computing.pause_on_battery,
+        gpus: Arc::new(GpuPool::new(options)),
+        placer: Arc::new(Placer::new(PlacerOptions { prefers_cards, records, ..PlacerOptions::default() })),
+        monitor: Arc::default(),
+    };
+    let attendant = Attendant::start(attended.clone()).map_err(WorkerExitError::Runtime)?;
+    let AttendedWorker { state_dir, name, gpus, placer, monitor, .. } = attended;
+    open_gpus(listing, choices, &gpus, fault, &state_dir)?;
     let sandboxes = arguments.computing.programs.then(Sandboxes::next_to_current_exe).transpose()?;
     let sandboxes = sandboxes.map(|sandboxes| {
         Arc::new(
             sandboxes.with_code_cache(arguments.computing.code_cache, arguments.computing.code_cache_room),
         )
     });
-    let threads = threads.unwrap_or_else(config::threads_available);
     memory::check_address_space(threads, config::threads_available())?;
     memory::borrow(MemoryLoan { bound_bytes: arguments.computing.memory.map(|size| size.0), threads });
     let certificates = arguments.certificates.files()?;
@@ -372,9 +390,9 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         coordinator,
         state_dir,
         threads,
-        name: arguments.computing.name.unwrap_or_else(cli::host_name),
+        name,
         gpus,
-        placer: Arc::new(Placer::new(PlacerOptions { prefers_cards, records, ..PlacerOptions::default() })),
+        placer,
         sandboxes,
         shares_files: arguments.computing.programs
             && !(arguments.computing.no_file_sharing || arguments.computing.no_peers),
@@ -383,7 +401,8 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         misbehaviour: arguments.computing.misbehave,
         persistent: true,
         drain: CancellationToken::new(),
-        is_paused: config::never_paused(),
+        is_paused: attendant.is_paused.clone(),
+        monitor,
         owns_process: arguments.copies.is_none(),
         connection: ConnectionConfig {
             certificates: certificates.map(CertificateFiles::from),

@@ -8,6 +8,7 @@ mod bench;
 mod gpus;
 mod help_examples;
 mod join;
+mod owner;
 mod rates;
 mod screen;
 mod shared_cards;

@@ -26,6 +26,7 @@ use wire::{
 
 use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, comparison::objection};
 use crate::{
+    activity::TaskNote,
     load::cards::{CardMeter, WorkRoute},
     machine::gpus::{GpuNeed, Gpus},
     placement::is_card_faster,
@@ -73,6 +74,7 @@ impl Executor {
 
     fn test(&self, evidence: &AuditInput, work: &ReplicaWork) -> Result<Computed, NotComputed> {
         let AuditInput { task, order, outcome, witness } = evidence;
+        let _computing = self.monitor.note(work.replica.task, TaskNote::Computing);
         work.control.check().map_err(|_| NotComputed::Cancelled)?;
         let start = Instant::now();
         // The seed is drawn after the outcome and witness have arrived, so the prover cannot predict it.

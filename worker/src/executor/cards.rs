@@ -17,6 +17,7 @@ use super::{
     control_of, has_checkpoints, panicked, units::StayCheck,
 };
 use crate::{
+    activity::TaskNote,
     load::cards::WorkRoute,
     machine::gpus::{GpuNeed, ServingCard, attach_card, card_percent},
     placement::{ComputeLane, LaneRequest},
@@ -109,6 +110,7 @@ impl Executor {
         // Waiting for a GPU must not occupy a compute thread.
         let computed = task::spawn_blocking(move || {
             let _memory = memory;
+            let _computing = executor.monitor.note(work.replica.task, TaskNote::Computing);
             if task.execution().is_long_arithmetic {
                 executor.compute_long_arithmetic(card, &task, &work)
             } else {

@@ -15,7 +15,7 @@ use transport::Connection;
 use wire::{codec, formula::Formula, limits::FINDING_BYTES_MAX};
 
 use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork};
-use crate::machine::scan_memory::ScanMemory;
+use crate::{activity::TaskNote, machine::scan_memory::ScanMemory};
 
 /// Returns the ballot that objects to a task. The replica of an older job just fails.
 pub(super) fn objection(
@@ -70,6 +70,7 @@ impl Executor {
         let control = work.control.clone();
         let executor = self.clone();
         let compare = move || {
+            let _computing = executor.monitor.note(work.replica.task, TaskNote::Computing);
             let _cache_memory = ScanMemory::new(executor.threads).attach_for(&task, &work.control);
             let start = Instant::now();
             let difference = executor.on_pool(|| engine::compare_at(&task, &place, &work.control));

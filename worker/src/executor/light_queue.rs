@@ -61,6 +61,10 @@ impl LightQueue {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(super) fn has_runners(&self) -> bool {
+        self.lock().runners > 0
+    }
+
     fn runners_max(&self, executor: &Executor) -> usize {
         let heavy = executor.slots_total - executor.slots.available_permits();
         executor.threads.get().saturating_sub(heavy).max(self.reserved)

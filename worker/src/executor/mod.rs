@@ -67,6 +67,7 @@ use wire::{
 };
 
 use crate::{
+    activity::{ActivityMonitor, TaskNote},
     config::WorkerConfig,
     halt::Halt,
     load::cards::{RoutedTask, WorkRoute},
@@ -241,6 +242,7 @@ pub struct Executor {
     worker: NodeId,
     placer: Arc<Placer>,
     turns: Option<Arc<Turns>>,
+    pub(crate) monitor: Arc<ActivityMonitor>,
     pub(crate) units: Arc<WorkerUnits>,
     pub(crate) screenings: Arc<LeasedScreenings>,
     store: Arc<OutcomeStore>,
@@ -299,6 +301,7 @@ impl Executor {
             worker: key.node_id(),
             placer: Arc::clone(&config.placer),
             turns: config.turns.clone(),
+            monitor: Arc::clone(&config.monitor),
             units,
             screenings: Arc::new(LeasedScreenings::new(config, key.node_id())),
             store,
@@ -329,6 +332,11 @@ impl Executor {
         if let (Some(programs), Some(connection)) = (&self.programs, connection) {
             programs.connect(connection);
         }
+    }
+
+    /// Returns whether a thread works through the light tasks or the questions.
+    pub(crate) fn has_light_work(&self) -> bool {
+        self.light.has_runners() || self.questions.has_runners()
     }
 
     pub(crate) fn card_loads(&self) -> Vec<CardLoad> {
@@ -503,6 +511,7 @@ impl Executor {
 
     /// Computes a task as soon as its pieces, its turn, memory and a slot are available.
     async fn execute(&self, task: Task, work: ReplicaWork) -> Result<Computed, NotComputed> {
+        let _subject = self.monitor.note(work.replica.task, TaskNote::Subject(task.subject()));
         let turn = self.join_line(&task, &work);
         if let Some(turn) = &turn {
             turn.wait(&work.control).await.map_err(|_| NotComputed::Cancelled)?;
@@ -535,8 +544,11 @@ impl Executor {
         let weight = task.weight();
         let control = work.control.clone();
         let memory = self.reserve_for(&task, &work).await?;
-        self.in_slot(weight, memory, control, move || executor.compute(&task, &work, StayCheck::ForTask))
-            .await
+        self.in_slot(weight, memory, control, move || {
+            let _computing = executor.monitor.note(work.replica.task, TaskNote::Computing);
+            executor.compute(&task, &work, StayCheck::ForTask)
+        })
+        .await
     }
 
     async fn reserve_for(&self, task: &Task, work: &ReplicaWork) -> Result<Option<Reservation>, NotComputed> {
@@ -573,6 +585,7 @@ impl Executor {
     ) -> Result<Computed, NotComputed> {
         let start = Instant::now();
         let _routed = self.placer.meter.enter(WorkRoute::Screening);
+        let _computing = self.monitor.note(work.replica.task, TaskNote::Computing);
         let lease = ScreeningLease {
             job: work.replica.job,
             task: screening,

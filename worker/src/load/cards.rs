@@ -102,6 +102,14 @@ impl CardMeter {
         used.tasks = used.tasks.saturating_add_signed(change);
     }
 
+    /// Returns the time in which a card has had a task, summed over the cards.
+    pub(crate) fn card_time(&self) -> Duration {
+        let routes = self.routes();
+        let now = Instant::now();
+        let of_cards = routes.iter().filter(|(route, _)| matches!(route, WorkRoute::Card(_)));
+        of_cards.map(|(_, used)| used.busy_until(now)).sum()
+    }
+
     /// Returns the load of each card. The units in `avoided` are in quarantine.
     pub(crate) fn loads(&self, gpus: &dyn Gpus, avoided: &BTreeSet<Unit>) -> Vec<CardLoad> {
         let cards = gpus.cards();

@@ -5,7 +5,7 @@ use std::{
     collections::BTreeSet,
     num::NonZeroUsize,
     sync::{LazyLock, Mutex, MutexGuard, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use system::process::resource_use;
@@ -41,6 +41,11 @@ impl ProcessUsage {
         self.busy_us = used.and_then(|used| self.window.read(used.processor_time, now));
         self.resident_bytes = used.map(|used| used.resident_bytes);
     }
+}
+
+/// Returns the processor time of this process and its children.
+pub(crate) fn processor_time() -> Option<Duration> {
+    resource_use(usage().children.iter().copied()).map(|used| used.processor_time)
 }
 
 /// Has a child process counted. It must be dropped before the process is reaped, because the id may be reused.

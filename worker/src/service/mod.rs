@@ -8,6 +8,7 @@ mod ballot_batcher;
 mod ballot_cache;
 mod continuity;
 pub mod correction;
+mod description;
 mod memory_shortage;
 mod pause;
 mod quorums;
@@ -313,6 +314,7 @@ impl Service {
         let starts_paused = *is_paused.borrow_and_update();
         self.set_paused(starts_paused).await;
         let mut gpu_changes = self.gpus.changes();
+        let mut questions = self.executor.monitor.questions();
         loop {
             tokio::select! {
                 () = stop.cancelled() => {
@@ -341,6 +343,8 @@ impl Service {
                 Some((replica, digest)) = corrections.recv() => {
                     self.send(WorkerMessage::Corrected { replica, digest }).await;
                 }
+                // The observer may have given up.
+                Some(reply) = questions.recv() => drop(reply.try_send(self.describe())),
                 Ok(()) = gpu_changes.changed() => self.rejoin_if_gpus_changed(),
                 Ok(()) = is_paused.changed() => {
                     let is_paused = *is_paused.borrow_and_update();
@@ -700,6 +704,7 @@ impl Service {
                             computed.stderr.drain(..).map(|(run, text)| RunStderr { replica, run, text });
                         self.send_heartbeat(runs.collect()).await;
                     }
+                    self.executor.monitor.count_ballot(computed.engine.engine);
                     let holds = std::mem::take(&mut computed.holds);
                     let vote = self.ballots(replica, computed);
                     self.batcher.enqueue(vote.iter().cloned());

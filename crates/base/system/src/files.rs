@@ -1,7 +1,7 @@
 //! Creates private files, renames, reads and writes at offsets, and measures and takes room on disks.
 
 use std::{
-    fs::{self, File, Metadata},
+    fs::{self, File, Metadata, OpenOptions},
     hash::{BuildHasher as _, RandomState},
     io,
     ops::Range,
@@ -21,6 +21,34 @@ pub const MAKE_PRIVATE_ADVICE: &str = native::MAKE_PRIVATE_ADVICE;
 /// Any I/O error, such as that the file exists.
 pub fn create_private_file(path: &Path) -> io::Result<File> {
     native::create_private_file(path)
+}
+
+/// Opens a regular file. On Unix it follows no link in the last part of the path, and waits for no pipe.
+///
+/// # Errors
+/// Any I/O error, or that the path names something else.
+pub fn open_plain_file(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
+    let file = native::open_unfollowed(path, options)?;
+    if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("it is not a regular file")) }
+}
+
+/// Opens a regular file for reading and writing, with its content. A missing one is created for this user alone.
+///
+/// # Errors
+/// As [`open_plain_file`].
+pub fn open_or_create_private(path: &Path) -> io::Result<File> {
+    let open = || open_plain_file(path, File::options().read(true).write(true));
+    match create_private_file(path).map(drop) {
+        Ok(()) => open(),
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => open(),
+        // A full disk may refuse the creation even of a file that exists.
+        Err(error) => open().or(Err(error)),
+    }
+}
+
+/// Returns whether another user than root is known to have put this entry into a folder in which everybody may write.
+pub fn is_planted(path: &Path) -> bool {
+    native::is_planted(path)
 }
 
 /// Creates a folder that only this user may open, with its parents. An existing folder stays as it is.

@@ -2,10 +2,10 @@
 
 use std::{
     sync::{Mutex, PoisonError},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
-use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
+use sysinfo::{Pid, ProcessRefreshKind, ProcessStatus, ProcessesToUpdate, System};
 
 use crate::native::process as native;
 
@@ -40,6 +40,27 @@ pub fn resource_use(children: impl Iterator<Item = u32>) -> Option<ResourceUse> 
         sum.resident_bytes += process.memory();
     }
     Some(sum)
+}
+
+#[derive(Debug, Clone)]
+pub struct RunningProcess {
+    /// The executable's name, which Linux cuts to 15 bytes.
+    pub name: String,
+    /// Rounded to seconds.
+    pub started_at: SystemTime,
+}
+
+/// Describes the process with this id. Returns `None` if it has ended, or if the system hides it.
+pub fn running(id: u32) -> Option<RunningProcess> {
+    let id = Pid::from_u32(id);
+    let mut system = System::new().ok()?;
+    let figures = ProcessRefreshKind::nothing().without_tasks();
+    system.refresh_processes_specifics(ProcessesToUpdate::Some(&[id]), true, figures);
+    let process = system.process(id).filter(|process| process.status() != ProcessStatus::Zombie)?;
+    Some(RunningProcess {
+        name: process.name().to_string_lossy().into_owned(),
+        started_at: SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(process.start_time()))?,
+    })
 }
 
 /// Raises the limit on open files to `wanted` if it is lower, as far as the system allows. Returns the limit that then

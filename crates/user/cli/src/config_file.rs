@@ -72,7 +72,7 @@ pub(crate) enum ConfigFault {
 
 /// What happens to the keys of a table that are not among the caller's settings.
 #[derive(Clone, Copy)]
-enum OtherKeys {
+pub(crate) enum OtherKeys {
     Refused,
     Ignored,
 }
@@ -103,7 +103,7 @@ pub(crate) fn read(
     Ok(Some(found))
 }
 
-fn read_table(
+pub(crate) fn read_table(
     location: &ConfigLocation,
     table: &'static str,
     settings: &[Setting],

@@ -36,7 +36,9 @@ pub(crate) const HELP: &str = "Exit codes:
        `screen`: nothing fails, but a verdict is unknown or the screening could not run.
        `check`: the job's program failed, or gave two different results.
        `revoke`: the key is banned, but its coordinator could not be taken out of the group.
+       `worker pause`, `worker resume`: the worker has not stopped yet, or stays paused on battery.
     4  The coordinator cannot be reached, or the cluster has no leader.
+       `worker pause`, `worker resume`, `worker status`: no worker runs, or one does not answer.
        `lock`: the lock was lost, and the command was stopped. Otherwise `lock` passes on the command's code.
     5  The coordinator refused the request.
        `lock`: the lock was not free within --wait.

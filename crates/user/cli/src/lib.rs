@@ -37,7 +37,7 @@ pub use command_groups::CommandGroup;
 pub use logging::log_flags;
 pub use name::{host_name, parse_name};
 pub use signal::{Signal, detached, detached_after_drain, interrupted, interrupted_again, next_signal};
-pub use start::{ExecutableInfo, run};
+pub use start::{ExecutableInfo, coordinator_state_dir, run};
 
 /// The commented default configuration file, which lists every setting of coordinator and worker with its default.
 pub const DEFAULT_CONFIG: &str = include_str!("config.toml");

@@ -11,6 +11,9 @@ use etcetera::{
 /// Names the folder of all default state directories, on every system.
 const STATE_HOME_VARIABLE: &str = "QUORATE_STATE_HOME";
 
+/// The environment variable that names the state directory of a coordinator or peer.
+pub const COORDINATOR_STATE_VARIABLE: &str = "QUORATE_COORDINATOR_STATE_DIR";
+
 /// Returns the state directory of `coordinator`, `worker` or `client`, such as
 /// `~/.local/state/quorate/worker`. Falls back to `.quorate/worker` if the user has no home directory.
 pub fn state(part: &str) -> PathBuf {

@@ -4,7 +4,7 @@
 use std::{any::TypeId, borrow::Cow, ffi::OsString, path::PathBuf, process::ExitCode};
 
 use clap::{
-    Args, Command, CommandFactory, FromArgMatches,
+    Arg, Args, Command, CommandFactory, FromArgMatches,
     builder::{PathBufValueParser, Resettable, TypedValueParser as _},
     error::{ContextKind, ContextValue},
 };
@@ -12,7 +12,7 @@ use clap::{
 use crate::{
     DEFAULT_CONFIG,
     command_groups::{self, CommandGroup},
-    config_file::{self, ConfigLocation, FileError},
+    config_file::{self, ConfigLocation, FileError, OtherKeys},
     exit,
     logging::{self, LogFormat},
     output, paths, print_config, secret,
@@ -226,6 +226,21 @@ fn config_location(named: Option<OsString>) -> ConfigLocation {
         Some(name) => ConfigLocation::Explicit(paths::expand_home(PathBuf::from(name))),
         None => paths::config_file().map_or(ConfigLocation::Disabled, ConfigLocation::Standard),
     }
+}
+
+/// Returns the state directory that the environment or the configuration file gives to a coordinator or peer, if either
+/// does. `config` is the value of `--config`.
+///
+/// # Errors
+/// If the file cannot be read, or that setting is invalid.
+pub fn coordinator_state_dir(config: Option<OsString>) -> Result<Option<PathBuf>, impl std::error::Error> {
+    if let Some(dir) = std::env::var_os(paths::COORDINATOR_STATE_VARIABLE).filter(|dir| !dir.is_empty()) {
+        return Ok(Some(paths::expand_home(dir.into())));
+    }
+    let arg = Arg::new("state_dir").long("state-dir").env(paths::COORDINATOR_STATE_VARIABLE);
+    let known = settings::of(&Command::new("coordinator").arg(arg));
+    config_file::read_table(&config_location(config), "coordinator", &known, OtherKeys::Ignored)
+        .map(|file| Some(paths::expand_home(file?.values.remove("state_dir")?.into())))
 }
 
 fn print_config(

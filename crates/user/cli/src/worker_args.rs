@@ -80,6 +80,9 @@ pub struct WorkerArgs {
     /// SIGTERM stops it at once
     #[arg(long, env = "QUORATE_DRAIN_FOR", default_value = "20s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub drain_for: Duration,
+    /// Pause while this machine runs on battery, as `worker pause` does, and go on when it is plugged in
+    #[arg(long, env = "QUORATE_PAUSE_ON_BATTERY")]
+    pub pause_on_battery: bool,
     /// The name under which the worker appears in lists and results [default: the host name]
     #[arg(long, env = "QUORATE_WORKER_NAME", value_parser = parse_name)]
     pub name: Option<String>,

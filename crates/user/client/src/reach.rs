@@ -23,7 +23,7 @@ pub const COORDINATOR_HEADING: &str = "Which coordinator";
 pub struct StateDir {
     /// The directory in which the coordinator on this machine keeps its key and its state
     /// [default: quorate/coordinator in the user's state directory]
-    #[arg(long, env = "QUORATE_COORDINATOR_STATE_DIR", value_name = "DIR", help_heading = COORDINATOR_HEADING)]
+    #[arg(long, env = paths::COORDINATOR_STATE_VARIABLE, value_name = "DIR", help_heading = COORDINATOR_HEADING)]
     pub state_dir: Option<PathBuf>,
     /// The TLS certificates of the coordinator or client.
     #[command(flatten)]

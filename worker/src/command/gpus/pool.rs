@@ -127,6 +127,11 @@ impl GpuPool {
         drop(self.reclaimed.wait_while(self.released(), |is_released| *is_released));
     }
 
+    /// Returns whether a process has this card open.
+    pub(crate) fn is_open(&self, card: Unit) -> bool {
+        self.slot(card).is_some_and(|slot| slot.has_process())
+    }
+
     fn slots_by_unit(&self) -> MutexGuard<'_, BTreeMap<Unit, Arc<GpuSlot>>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -495,6 +495,13 @@ impl GpuSlot {
         self.changes.send_replace(());
     }
 
+    /// Returns whether a process has the card open.
+    pub(super) fn has_process(&self) -> bool {
+        let state = self.state();
+        let mut retired = state.retired_processes.iter().filter_map(Weak::upgrade);
+        state.process.is_some() || retired.any(|process| !process.is_reaped())
+    }
+
     pub(super) fn reclaim(&self) {
         self.state().is_released = false;
         self.reclaimed.notify_all();

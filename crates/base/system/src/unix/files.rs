@@ -2,7 +2,7 @@
 
 use std::{
     ffi::c_int,
-    fs::{DirBuilder, File, Metadata},
+    fs::{DirBuilder, File, Metadata, OpenOptions},
     io,
     ops::Range,
     os::{
@@ -23,9 +23,21 @@ pub(crate) const MAKE_PRIVATE_ADVICE: &str = "run `chmod 600` on it";
 /// The unit of `st_blocks`.
 const STAT_BLOCK_BYTES: u64 = 512;
 const GROUP_READ_WRITE: u32 = 0o060;
+const OTHERS_WRITE: u32 = 0o002;
 
 pub(crate) fn create_private_file(path: &Path) -> io::Result<File> {
     File::options().write(true).create_new(true).mode(0o600).open(path)
+}
+
+pub(crate) fn open_unfollowed(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
+    options.custom_flags(libc::O_NOFOLLOW | libc::O_NONBLOCK).open(path)
+}
+
+pub(crate) fn is_planted(path: &Path) -> bool {
+    let Some(Ok(folder)) = path.parent().map(Path::metadata) else { return false };
+    let trusted = [0, folder.uid(), rustix::process::geteuid().as_raw()];
+    folder.mode() & OTHERS_WRITE != 0
+        && path.symlink_metadata().is_ok_and(|entry| !trusted.contains(&entry.uid()))
 }
 
 pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {

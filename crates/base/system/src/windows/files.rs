@@ -1,7 +1,7 @@
 //! Protects files by access lists. A file has no holes here, unless it was marked as sparse.
 
 use std::{
-    fs::{self, File, Metadata},
+    fs::{self, File, Metadata, OpenOptions},
     io,
     ops::Range,
     os::windows::{
@@ -37,6 +37,15 @@ pub(crate) fn create_private_file(path: &Path) -> io::Result<File> {
     let file = options.share_mode(0).open(path)?;
     admit_only_own_user(&file)?;
     Ok(file)
+}
+
+/// Only administrators and developers may create a link to a file.
+pub(crate) fn open_unfollowed(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
+    options.open(path)
+}
+
+pub(crate) fn is_planted(_path: &Path) -> bool {
+    false
 }
 
 pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
