@@ -269,17 +269,31 @@ impl LaneBoard {
     }
 
     fn probe_of_card(&self, request: &LaneRequest, card: Unit) -> Option<ProbeKind> {
-        let on_card = (Arc::clone(&request.routine), ComputeLane::Card(card));
-        let are_cores_busy =
-            self.rates.used_s(&(Arc::clone(&request.routine), ComputeLane::Cores)) >= TELLING_S;
-        if self.rates.is_cold(&on_card) {
-            let work_s = self.work_s(&request.routine)?;
-            let is_of_use = self.rates.step_s(&on_card)? * request.steps < work_s;
-            if is_of_use && (are_cores_busy || work_s >= LONG_S) {
-                return Some(ProbeKind::PrepareCard(card));
-            }
+        if self.wants_preparation(request, card) {
+            return Some(ProbeKind::PrepareCard(card));
         }
-        (are_cores_busy && !self.rates.is_fresh(&on_card, self.now)).then_some(ProbeKind::SampleCard(card))
+        let is_fresh =
+            self.rates.is_fresh(&(Arc::clone(&request.routine), ComputeLane::Card(card)), self.now);
+        // Samples would delay a task for which the card is known to be of use.
+        let is_awaited = || self.replicas.values().any(|other| self.wants_preparation(&other.request, card));
+        (self.are_cores_busy(request) && !is_fresh && !is_awaited()).then_some(ProbeKind::SampleCard(card))
+    }
+
+    fn are_cores_busy(&self, request: &LaneRequest) -> bool {
+        self.rates.used_s(&(Arc::clone(&request.routine), ComputeLane::Cores)) >= TELLING_S
+    }
+
+    fn wants_preparation(&self, request: &LaneRequest, card: Unit) -> bool {
+        let on_card = (Arc::clone(&request.routine), ComputeLane::Card(card));
+        let is_of_use = |work_s: f64| {
+            let is_sooner = self.rates.step_s(&on_card).is_some_and(|step_s| step_s * request.steps < work_s);
+            is_sooner && (work_s >= LONG_S || self.are_cores_busy(request))
+        };
+        self.rates.is_cold(&on_card)
+            && request.work != CardTaskClass::Light
+            && !request.avoided.contains(&card)
+            && self.cards.iter().any(|serving| serving.unit == card && request.work.may_gain_from(serving))
+            && self.work_s(&request.routine).is_some_and(is_of_use)
     }
 
     /// Returns whether only the cores' recorded rate keeps a replica on a card, and the job is long or the record old.

@@ -414,3 +414,22 @@ fn only_long_decimals_are_forecast_to_be_long_without_a_record() {
         assert_eq!(board.is_long(number, 16.0), is_long);
     }
 }
+
+#[test]
+fn samples_of_a_new_formula_do_not_delay_the_task_whose_rates_are_recorded() {
+    let mut board = LaneBoard::new(false, Instant::now());
+    board.advance(RECORDED.cards(), board.now);
+    let recorded = board.enter(RECORDED.request(0, 0));
+    board.recall(|(_, lane)| {
+        let task_s = if *lane == CORES { 20.0 } else { 2.0 };
+        Some(RecordedRate { step_s: task_s / STEPS, age: Duration::ZERO })
+    });
+    let new = board.enter(LaneRequest { routine: "another formula".into(), ..RECORDED.request(1, 0) });
+    board.assign();
+    board.advance(RECORDED.cards(), board.now + Duration::from_secs(1));
+    board.assign();
+    assert!(board.begin_probe(new).is_none());
+    let order = board.begin_probe(recorded).expect("the card is of use");
+    board.end_preparation(order);
+    assert_eq!(board.begin_probe(new).map(|order| order.kind), Some(ProbeKind::SampleCard(Unit::Gpu(0))));
+}
