@@ -246,7 +246,7 @@ impl AdapterListing {
         }
         for adapter in &self.all {
             if let Some(reason) = &adapter.withheld {
-                warn!(device = adapter.device_name, "a GPU is left to other jobs: {reason}");
+                warn!("{} ({}) is left to other jobs: {reason}", adapter.identity.unit, adapter.name);
             }
         }
     }
