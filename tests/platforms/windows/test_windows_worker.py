@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import signal
+import subprocess
 from pathlib import Path
 
 from mixed_cluster import (
@@ -21,6 +22,12 @@ from unpacked_zip import CRASH, UnpackedZip
 
 ALONE = '\n[policy]\ntolerate = 0\nlease = "1m"\n'
 HEXADECIMAL = job("hex-digits", 'constant = "pi"\nafter = 100_000\ndigits = 32')
+NORMAL_CLASS = 0x20
+IDLE_CLASS = 0x40
+THREAD_NORMAL = 0
+THREAD_LOWEST = -2
+ES_CONTINUOUS = 0x8000_0000
+ES_SYSTEM_REQUIRED = 0x1
 # These reach what differs on Windows: operands beyond a `long`, the ends of MPFR's exponents, and the functions of doubles.
 EDGES = [
     "(2^64 + 1) % (2^32 + 15)",
@@ -199,6 +206,67 @@ class LifeOfAWorker(WindowsCluster):
         self.assertEqual(report_in(self.submit(pi(1000) + ALONE))["accepted"], 1)
         self.join("native", [NATIVE / "worker"])
         self.poll(lambda: self.status("native")["leases"])
+
+
+class LentToACluster(WindowsCluster):
+    def ask_worker(self, *arguments):
+        return self.zip.run("worker", *arguments, "--state-dir", "Z:" + str(self.folder / "windows"))
+
+    def own_status(self):
+        [status] = json.JSONDecoder().raw_decode(self.ask_worker("status", "--json"))[0]["workers"]
+        return status
+
+    def priorities(self):
+        """Returns the priorities of this test's threads, by the id and the priority class of their process."""
+        lister = self.folder.parent / f"priorities-{os.getpid()}.exe"
+        self.addCleanup(lister.unlink)
+        subprocess.run(["x86_64-w64-mingw32-gcc", "-o", lister, Path(__file__).with_name("priorities.c")], check=True)
+        found = {}
+        for line in self.zip.run_command(["wine", lister, self.folder.name]).splitlines():
+            process, priority_class, priority = map(int, line.split())
+            found.setdefault((process, priority_class), set()).add(priority)
+        return found
+
+    def test_a_paused_worker_resumes_from_its_checkpoint(self):
+        self.join_windows("--checkpoint-every", "0s", "--log", "info,worker=debug")
+        submit = self.start_job(pi(10_000_000) + ALONE)
+        self.wait_for("windows", "kept a checkpoint")
+        self.ask_worker("pause")
+        self.assertEqual(self.own_status()["state"], "paused")
+        self.poll(lambda: " paused " in self.client("workers").stdout)
+        self.assertIsNone(submit.poll())
+        self.ask_worker("resume")
+        self.assertEqual(submit.wait(TIMEOUT_S), 0, self.logs())
+        self.assertIn("resumed from a checkpoint", self.log("windows"))
+        self.assertIn("…5348955897", self.log("submit"))
+        self.assertEqual(self.own_status()["contribution"]["cpu_ballots"], 1)
+
+    def test_a_pause_ends_by_itself(self):
+        self.join_windows()
+        self.ask_worker("pause", "--for", "3s")
+        self.assertEqual(report_in(self.submit(pi(1000) + ALONE))["accepted"], 1)
+
+    def test_only_what_computes_has_a_low_priority(self):
+        self.join_windows("--gpu")
+        worker_id = self.own_status()["process"]
+        priorities = self.priorities()
+        self.assertLessEqual({THREAD_NORMAL, THREAD_LOWEST}, priorities.pop((worker_id, NORMAL_CLASS)))
+        self.assertEqual({priority_class for _, priority_class in priorities}, {IDLE_CLASS})
+
+    def test_the_machine_stays_awake_only_while_it_computes(self):
+        self.environment["WINEDEBUG"] = "-all,warn+ntdll"
+        self.join_windows()
+
+        def requests():
+            return [int(flags, 16) for flags in re.findall(r"NtSetThreadExecutionState \((\w+),", self.log("windows"))]
+
+        self.assertEqual(requests(), [])
+        self.start_job(pi(100_000_000) + ALONE)
+        self.poll(lambda: self.own_status()["keeps_machine_awake"])
+        self.assertEqual(requests(), [ES_CONTINUOUS | ES_SYSTEM_REQUIRED])
+        self.ask_worker("pause")
+        self.poll(lambda: not self.own_status()["keeps_machine_awake"])
+        self.assertEqual(len(requests()), 2)
 
 
 class Client(WindowsCluster):

@@ -200,6 +200,8 @@ impl AttendantThread {
             threads: self.worker.threads.get(),
             is_starting,
             is_paused_by_battery: self.is_on_battery,
+            has_low_priority: system::priority::computes_at_low_priority(),
+            keeps_machine_awake: worker::machine::awake::is_kept_awake(),
             activity,
             cards,
             contribution: post.counter.total(),

@@ -22,6 +22,7 @@ const RESERVED_BYTES: usize = 16 * 1024;
 const READ_BYTES_MAX: u64 = 256 * 1024;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a field of `--json`")]
 pub(super) struct WorkerReport {
     pub(super) name: String,
     pub(super) process: u32,
@@ -29,6 +30,9 @@ pub(super) struct WorkerReport {
     /// Whether the worker still opens its cards and its state.
     pub(super) is_starting: bool,
     pub(super) is_paused_by_battery: bool,
+    pub(super) has_low_priority: bool,
+    /// Whether the system has granted the request to stay awake.
+    pub(super) keeps_machine_awake: bool,
     #[serde(flatten)]
     pub(super) activity: Activity,
     pub(super) cards: Vec<CardReport>,

@@ -190,7 +190,17 @@ fn report_lines(report: &WorkerReport) -> Vec<(&'static str, String)> {
         let kind = if activity.tasks.is_empty() { "short task" } else { "further task" };
         lines.push(("tasks", counted(activity.other_tasks as u64, kind)));
     }
-    lines.push(("cores", format!("up to {}", counted(report.threads as u64, "thread"))));
+    let priority = if report.has_low_priority { "low" } else { "normal" };
+    let threads = counted(report.threads as u64, "thread");
+    lines.push(("cores", format!("up to {threads}, at {priority} priority")));
+    if report.keeps_machine_awake {
+        lines.push(("sleep", "the machine stays awake while the worker computes".to_owned()));
+    } else if activity.is_busy {
+        lines.push((
+            "sleep",
+            "the machine may sleep: the system has granted no request to stay awake".to_owned(),
+        ));
+    }
     for card in &report.cards {
         let state = match card.state {
             CardState::Open => "open",
