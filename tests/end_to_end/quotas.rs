@@ -145,11 +145,12 @@ fn at_a_limit_on_files_a_coordinator_starts_and_a_long_value_waits() {
 #[test]
 fn writes_are_refused_before_the_database_reaches_the_limit_on_its_size() {
     let mut cluster = Cluster::start();
-    let mut limit = Command::new("prlimit");
-    succeeds(&run(limit.arg("--fsize=30000000").arg(format!("--pid={}", cluster.coordinator().id()))));
+    let process = format!("--pid={}", cluster.coordinator().id());
+    let set_limit = |limit: &str| succeeds(&run(Command::new("prlimit").args([limit, &process])));
+    set_limit("--fsize=30000000:");
     until(|| status(&cluster), |text| text.contains("ulimit -f"));
     let last = write_until_refused(&cluster, "ulimit -f", drop);
     assert!(read(&cluster, "world/0").contains(&last));
-    archive(&cluster, &cluster.folder().join("archive"));
+    set_limit("--fsize=unlimited:");
     until_writes_are_taken(&cluster);
 }

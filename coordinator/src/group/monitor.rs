@@ -211,8 +211,8 @@ async fn measure_disk(service: &MemberService, state_dir: &Path, reusable_bytes:
         let reusable_bytes = reusable_bytes.load(Ordering::Relaxed);
         let before = *shortage.borrow();
         let measured = task::spawn_blocking(move || {
-            let disk = keeper.measure(&ballast, &state_dir);
-            (disk.map(|disk| within_file_limit(DiskFigures { reusable_bytes, ..disk }, &state_dir)), keeper)
+            let disk = keeper.measure(&ballast, &state_dir, reusable_bytes);
+            (disk.map(|disk| within_file_limit(disk, &state_dir)), keeper)
         });
         let disk;
         (disk, keeper) = measured.await.unwrap_or_default();

@@ -68,7 +68,12 @@ struct Refill {
 impl BallastKeeper {
     /// Halves the ballast if the disk is full, and restores it once there is ample room. Then measures the disk, or a quota
     /// if that is reached.
-    pub(crate) fn measure(&mut self, ballast: &Ballast, state_dir: &Path) -> Option<DiskFigures> {
+    pub(crate) fn measure(
+        &mut self,
+        ballast: &Ballast,
+        state_dir: &Path,
+        reusable_bytes: u64,
+    ) -> Option<DiskFigures> {
         let disk = disk_figures(state_dir)?;
         let whole_bytes = whole_bytes(ballast, disk);
         ballast.cut_to(if disk.free_bytes < whole_bytes / 4 { whole_bytes / 2 } else { whole_bytes });
@@ -82,7 +87,7 @@ impl BallastKeeper {
         } else if shortage.cause.is_some() || ballast.held_bytes() < whole_bytes {
             self.refill_if_due(ballast, whole_bytes);
         }
-        let disk = disk_figures(state_dir)?;
+        let disk = DiskFigures { reusable_bytes, ..disk_figures(state_dir)? };
         let shortage = *ballast.shortage().borrow();
         let limit = match shortage.cause {
             None => return Some(disk),
@@ -92,7 +97,10 @@ impl BallastKeeper {
         };
         let found_bytes = ballast.held_bytes() + self.last_refill.map_or(0, |refill| refill.slack_bytes);
         let free_bytes = if shortage.waiting_files > 0 { 0 } else { found_bytes.min(disk.free_bytes) };
-        Some(DiskFigures { free_bytes, reserve_bytes: whole_bytes + Ballast::SLACK_BYTES, limit, ..disk })
+        // Free pages need no ballast, and redb cannot always give them back.
+        let needed_bytes =
+            whole_bytes.saturating_sub(reusable_bytes / 2).max(whole_bytes.min(BALLAST_BYTES_MIN));
+        Some(DiskFigures { free_bytes, reserve_bytes: needed_bytes + Ballast::SLACK_BYTES, limit, ..disk })
     }
 
     fn refill_if_due(&mut self, ballast: &Ballast, whole_bytes: u64) {

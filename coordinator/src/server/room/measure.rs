@@ -2,7 +2,7 @@
 
 use std::{fs, iter::successors, path::Path, time::SystemTime};
 
-use ledger::{DATABASE_FILE, JOURNAL_FILE, LedgerError, LedgerReader, occupied_bytes};
+use ledger::{Ballast, DATABASE_FILE, JOURNAL_FILE, LedgerError, LedgerReader, occupied_bytes};
 use system::files::{DiskSpace, disk_space, file_bytes_max};
 use wire::disk::{DiskFigures, RoomLimit};
 
@@ -64,7 +64,10 @@ impl PageCount {
     pub(crate) fn renewed(self, ledger: &LedgerReader, disk: DiskFigures) -> Result<Self, LedgerError> {
         let DiskFigures { free_bytes, reserve_bytes, limit, .. } = disk;
         let modified = || fs::metadata(ledger.path()).and_then(|file| file.modified()).ok();
-        let worthwhile_bytes = reserve_bytes / 4;
+        let worthwhile_bytes = match limit {
+            RoomLimit::Disk => reserve_bytes / 4,
+            RoomLimit::Quota | RoomLimit::FileSize => Ballast::STEP_BYTES,
+        };
         if occupied_bytes(ledger.path()) < worthwhile_bytes {
             return Ok(Self::default());
         }
@@ -89,7 +92,13 @@ impl PageCount {
         if tidies && may_shrink && used_bytes <= SHRUNK_BYTES_MAX && unused_bytes() >= worthwhile_bytes {
             settled = if ledger.shrink_if_idle()? { modified() } else { None };
         }
-        // The commits between two checkpoints need some free pages for their copies.
-        Ok(Self { reusable_bytes: unused_bytes().saturating_sub(reserve_bytes / 2), settled })
+        // The commits between two checkpoints need some free pages for their copies. Under `ulimit -f` the reserve
+        // is within the file, and holds them.
+        let copies_bytes = match limit {
+            RoomLimit::Disk => reserve_bytes / 2,
+            RoomLimit::Quota => Ballast::SLACK_BYTES,
+            RoomLimit::FileSize => 0,
+        };
+        Ok(Self { reusable_bytes: unused_bytes().saturating_sub(copies_bytes), settled })
     }
 }
