@@ -125,7 +125,11 @@ fn a_pause_ends_by_the_clock_and_its_length_is_checked() {
 fn no_command_succeeds_without_a_worker_that_answers() {
     let mut cluster = Cluster::start();
     for name in ["pause", "resume", "status"] {
-        assert_ends(&run(command("worker").arg(name)), 4, "name it with --state-dir");
+        assert_ends(
+            &run(command("worker").arg(name).env("XDG_STATE_HOME", cluster.folder())),
+            4,
+            "name it with --state-dir",
+        );
         assert_ends(&run_on(&cluster.state_dir(), &[name]), 4, "no worker runs");
     }
     let mut worker = cluster.worker(&ada());
@@ -175,6 +179,12 @@ fn without_flags_the_commands_reach_a_peer_and_a_worker() {
     let restarted = until(|| status(&peer_dir), is_back);
     assert!(restarted["state"] == "paused" || restarted["state"] == "pausing", "{restarted}");
 
+    let of_peer = |arguments: &[&str]| {
+        run(command("worker").args(arguments).env("QUORATE_COORDINATOR_STATE_DIR", &peer_dir))
+    };
+    let named = of_peer(&["status", "--json", "--state-dir", dir.to_str().expect("UTF-8")]);
+    assert_eq!(listed_workers(&named).len(), 1);
+
     // A setting leaves the other worker alone.
     let config = peers.folder().join("config.toml");
     fs::write(&config, format!("[coordinator]\nvoters = 3\nstate_dir = '{}'\n", peer_dir.display()))
@@ -183,7 +193,7 @@ fn without_flags_the_commands_reach_a_peer_and_a_worker() {
     assert_eq!(status(&peer_dir)["is_paused_by_owner"], false);
     assert_eq!(status(&dir)["state"], "paused");
     succeeds(&run(command("worker").arg("resume").env("QUORATE_WORKER_STATE_DIR", &dir)));
-    succeeds(&run(command("worker").arg("status").env("QUORATE_COORDINATOR_STATE_DIR", &peer_dir)));
+    succeeds(&of_peer(&["status"]));
 }
 
 #[test]
@@ -193,7 +203,9 @@ fn a_worker_is_paused_on_a_full_disk() {
     fs::create_dir_all(dir.parent().expect("a parent")).expect("a folder of the test");
     let Some(disk) = SmallDisk::mount(&dir) else { return };
     let _worker = cluster.worker(&ada());
-    disk.fill(0);
+    // The worker may be writing too, so the last bytes are taken until none is left.
+    disk.fill(1 << 20);
+    fs::write(dir.join("rest"), vec![1; 2 << 20]).expect_err("the disk is full");
     succeeds(&run_on(&dir, &["pause"]));
     assert_eq!(status(&dir)["name"], "ada");
     assert_ends(&run_on(&dir, &["resume"]), 0, "Resumed");

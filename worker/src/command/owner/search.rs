@@ -56,12 +56,13 @@ impl Args for SettingSources {
 // Not a doc comment, because clap would print that as the description of the command.
 #[derive(Debug, Args)]
 pub(crate) struct WorkerChoice {
+    // This must come first, because the derived parser removes each argument that it has read.
+    #[command(flatten)]
+    sources: SettingSources,
     /// The state directory of the worker, or of the peer [default: those of all your workers and peers on this
     /// machine]
     #[arg(long, env = "QUORATE_WORKER_STATE_DIR", value_name = "DIR")]
     state_dir: Option<PathBuf>,
-    #[command(flatten)]
-    sources: SettingSources,
 }
 
 /// A directory in which a worker runs, or has run.
