@@ -38,9 +38,11 @@ pub fn command(name: &str) -> Command {
     }
     // The tests that run beside a worker would leave it no processor time.
     command.env(NORMAL_PRIORITY, "true");
-    command.env("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/no-such-folder/bus");
-    // Also hide the user's known coordinators. A test that needs a state directory names one.
-    command.env("XDG_STATE_HOME", "/no-such-folder").env("QUORATE_CONFIG", "").stdin(Stdio::null());
+    // No test may keep the real machine awake.
+    command.env("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/proc/no-such-folder/bus");
+    // Also hide the user's known coordinators, in a folder that not even root can create.
+    // A test that needs a state directory names one.
+    command.env("XDG_STATE_HOME", "/proc/no-such-folder").env("QUORATE_CONFIG", "").stdin(Stdio::null());
     // The speed that one test measures must steer no other test, and none of the user's commands.
     command.env(NO_GPU_RECORDS, "true");
     command

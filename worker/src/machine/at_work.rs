@@ -9,7 +9,7 @@ use std::{
 
 use system::{priority, session::LowSession};
 
-use super::awake::StayAwake;
+use super::{SMALL_STACK_BYTES, awake::StayAwake};
 
 const SESSION_REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -61,7 +61,11 @@ impl SessionWatch {
                 session.review();
             }
         };
-        let thread = thread::Builder::new().name("session".to_owned()).spawn(watch).ok()?;
+        let thread = thread::Builder::new()
+            .name("session".to_owned())
+            .stack_size(SMALL_STACK_BYTES)
+            .spawn(watch)
+            .ok()?;
         Some(Self { stop, thread: Some(thread) })
     }
 }

@@ -12,3 +12,6 @@ pub mod memory;
 mod memory_limits;
 pub(crate) mod process_limits;
 pub mod scan_memory;
+
+/// The stack of a thread that only looks after small files. The default would take 2 MiB of a limited address space.
+pub const SMALL_STACK_BYTES: usize = 256 * 1024;

@@ -17,7 +17,11 @@ use std::{
 use system::files;
 use tokio::sync::watch;
 use tracing::{debug, info};
-use worker::{activity::ActivityMonitor, machine::gpus::Gpus as _, placement::Placer};
+use worker::{
+    activity::ActivityMonitor,
+    machine::{SMALL_STACK_BYTES, gpus::Gpus as _},
+    placement::Placer,
+};
 
 use super::{
     battery::BatteryWatch,
@@ -95,12 +99,14 @@ impl Attendant {
             is_on_battery: false,
         };
         attending.poll();
-        thread::Builder::new().name("attendant".to_owned()).spawn(move || {
-            while !attending.is_paused.is_closed() {
-                thread::sleep(POLL_INTERVAL);
-                attending.poll();
-            }
-        })?;
+        thread::Builder::new().name("attendant".to_owned()).stack_size(SMALL_STACK_BYTES).spawn(
+            move || {
+                while !attending.is_paused.is_closed() {
+                    thread::sleep(POLL_INTERVAL);
+                    attending.poll();
+                }
+            },
+        )?;
         Ok(Self { is_paused, post })
     }
 }
@@ -169,11 +175,13 @@ impl AttendantThread {
         let (store, requests) = mpsc::sync_channel(1);
         let stored = Arc::clone(&counter);
         // Without this thread, the worker stores its contribution only when it stops.
-        let _ = thread::Builder::new().name("contribution".to_owned()).spawn(move || {
-            while requests.recv_timeout(STORE_INTERVAL) != Err(RecvTimeoutError::Disconnected) {
-                stored.store();
-            }
-        });
+        let _ = thread::Builder::new().name("contribution".to_owned()).stack_size(SMALL_STACK_BYTES).spawn(
+            move || {
+                while requests.recv_timeout(STORE_INTERVAL) != Err(RecvTimeoutError::Disconnected) {
+                    stored.store();
+                }
+            },
+        );
         Some(HeldPost {
             counter,
             store,
