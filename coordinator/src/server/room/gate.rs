@@ -125,7 +125,8 @@ impl GateState {
     }
 
     fn check_file(&self, length_bytes: u64) -> Result<(), NoRoom> {
-        for (address, disk) in &self.disks {
+        // The limit on a file's size counts for each file alone, so only a failed write shows that one is too long.
+        for (address, disk) in self.disks.iter().filter(|(_, disk)| disk.limit != RoomLimit::FileSize) {
             let outside_bytes = disk.free_bytes.saturating_sub(disk.reserve_bytes / 2);
             let room_bytes = disk.room_bytes().min(outside_bytes).saturating_sub(margin_bytes(disk));
             if length_bytes > room_bytes {

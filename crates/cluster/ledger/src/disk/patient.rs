@@ -34,7 +34,7 @@ pub(crate) struct PatientFile<File> {
     ballast: Arc<Ballast>,
     /// Locked during each change of the file.
     writer: Mutex<WriterState>,
-    /// Never locked while the disk works, so that reads do not wait for room.
+    /// Never locked while the disk works, so that a read waits for room only if redb must first evict a page.
     unsynced: Mutex<UnsyncedWrites>,
 }
 
