@@ -92,12 +92,13 @@ fn a_worker_that_is_paused_in_long_decimals_goes_on_from_its_checkpoint() {
     let mut cluster = Cluster::start();
     let mut worker = cluster.worker(&ada());
     let before = used_ticks(&worker);
-    let mut submitted = submit_decimals(&cluster, "catalan", 5_000_000);
+    let submitted = submit_decimals(&cluster, "catalan", 8_000_000);
     until(|| used_ticks(&worker), |ticks| *ticks >= before + 30);
 
     assert_eq!(pause(&cluster)["leases"], 0);
     worker.wait_for("kept a checkpoint");
-    submitted.wait_for("the only worker here is paused");
+    let jobs = || succeeds(&cluster.run_client(&["status"]));
+    until(jobs, |jobs| jobs.contains("the only worker here is paused"));
     wait_until_idle(&worker);
 
     resume(&cluster);
