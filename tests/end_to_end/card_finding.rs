@@ -168,6 +168,29 @@ fn a_worker_without_any_adapter_joins_and_takes_its_card_when_that_comes() {
 }
 
 #[test]
+#[ignore = "long: it waits for several listings"]
+fn an_index_does_not_move_to_another_card_when_an_earlier_adapter_vanishes() {
+    let Some(drivers) = Drivers::install(&["card1", "card2", "card3", "late4"]) else { return };
+    // The worker keeps listing while it expects this card.
+    drivers.add("late4", "absent");
+    let listed = drivers.listed(&[]);
+    let [first, lent, last] = [0, 1, 2].map(|index| {
+        listed["adapters"][index]["name"].as_str().expect("three cards").replace("Card ", "card")
+    });
+    // The card then compiles no kernels.
+    drivers.add(&lent, "refuses");
+    let cluster = Cluster::start();
+    let mut worker = drivers.worker(&cluster, "--gpu=1");
+    worker.wait_for("joined");
+    // The second warning shows that the worker is done with the listing that lacks the first card.
+    for driver in [first.as_str(), "late4"] {
+        drivers.add(driver, "crashes");
+        worker.wait_for(&format!("{driver}.json fails while it lists"));
+    }
+    assert!(drivers.was_opened(&lent) && !drivers.was_opened(&last));
+}
+
+#[test]
 #[ignore = "long: it opens five adapters"]
 fn late_cards_replace_the_software_adapter_and_keep_their_units_after_a_restart() {
     let Some(drivers) = Drivers::install(&["late1", "late2", SOFTWARE]) else { return };

@@ -279,10 +279,12 @@ fn open_gpus(
     gpus: &Arc<GpuPool>,
     drill: Option<MachineFault>,
     state_dir: &Path,
+    is_paused: bool,
 ) -> Result<(), WorkerExitError> {
     if let Some(listing) = listing {
         let numbers = CardNumbers::in_directory(state_dir);
-        CardFinder::new(Arc::clone(gpus), choices, numbers).start(listing, Admission::AtOnce);
+        let admission = if is_paused { Admission::AtFirstUse } else { Admission::AtOnce };
+        CardFinder::new(Arc::clone(gpus), choices, numbers).start(listing, admission);
     }
     let needs_gpu = matches!(drill, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
     if needs_gpu && gpus.in_service().is_empty() {
@@ -341,10 +343,12 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         || arguments.computing.gpu_always
         || fault.is_some_and(is_about_a_card);
     let threads = arguments.computing.threads;
-    let may_have_cards = !choices.is_empty() || arguments.embedded.is_some();
-    let records = may_have_cards.then(|| card_records(driving, threads)).flatten();
+    let was_given_gpu = !choices.is_empty();
+    let records =
+        (was_given_gpu || arguments.embedded.is_some()).then(|| card_records(driving, threads)).flatten();
     let idle_max = Some(arguments.computing.gpu_idle);
-    let options = GpuOptions { driving, drill: fault, threads, reopens: true, idle_max, records };
+    let options =
+        GpuOptions { driving, drill: fault, threads, reopens: true, was_given_gpu, idle_max, records };
     if let Some(kind) = arguments.embedded {
         let workers = EmbeddedWorkers {
             coordinator,
@@ -375,7 +379,9 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     };
     let attendant = Attendant::start(attended.clone()).map_err(WorkerExitError::Runtime)?;
     let AttendedWorker { state_dir, name, gpus, placer, monitor, .. } = attended;
-    open_gpus(listing, choices, &gpus, fault, &state_dir)?;
+    // A borrow that lasted while the cards open would block the attendant.
+    let is_paused = *attendant.is_paused.borrow();
+    open_gpus(listing, choices, &gpus, fault, &state_dir, is_paused)?;
     let sandboxes = arguments.computing.programs.then(Sandboxes::next_to_current_exe).transpose()?;
     let sandboxes = sandboxes.map(|sandboxes| {
         Arc::new(

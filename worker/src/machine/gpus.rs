@@ -49,6 +49,11 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     /// Describes all cards that the worker has found, also those out of service.
     fn cards(&self) -> Vec<UnitIdentity>;
 
+    /// Returns whether the worker has a card, or was given `--gpu` and may find one later.
+    fn may_have_cards(&self) -> bool {
+        !self.cards().is_empty()
+    }
+
     /// Returns whether the first attempt to list and open the cards is still to end.
     fn is_opening(&self) -> bool {
         false

@@ -21,7 +21,7 @@ impl QuarantineMark {
         let path = config.state_dir.join("quarantine");
         let code_folder = config.sandboxes.as_ref().and_then(|sandboxes| sandboxes.code_folder());
         let code = code_folder.map(|folder| format!("{}\n", folder.display())).unwrap_or_default();
-        let shaders = if config.gpus.cards().is_empty() { "" } else { "shaders\n" };
+        let shaders = if config.gpus.may_have_cards() { "shaders\n" } else { "" };
         Self { known: fs::read_to_string(&path).unwrap_or_default(), caches: code + shaders, path }
     }
 

@@ -1,7 +1,7 @@
 //! Keeps the chosen cards in a worker's pool: it opens each with one of its drivers, and adds those that appear later.
 //!
 //! A listing loads the drivers, which wakes a sleeping card. So the finder lists only when a device node or a driver has
-//! changed, and ever more seldom while a card is expected.
+//! changed, and at growing intervals while a card is expected or out of service.
 
 use std::{
     collections::BTreeSet,
@@ -24,12 +24,12 @@ use super::{
 
 /// How often the finder looks at the device nodes and at the pool.
 const LOOK_INTERVAL: Duration = Duration::from_secs(2);
-/// The pause between two attempts is the time of all earlier ones divided by this.
+/// The pause between two attempts is the time since the backoff began, divided by this.
 const BACKOFF_DIVISOR: u32 = 8;
-/// A card's slot has this long to return to service before another driver gets its turn.
+/// A card has this long to return to service before the finder tries another driver.
 const DRIVER_TURN: Duration = Duration::from_secs(20);
 
-/// Says when to repeat something that has not succeeded so far.
+/// Spaces out retries: the longer they have gone on, the longer the pause.
 #[derive(Debug, Clone, Copy)]
 struct Backoff {
     began: Instant,
@@ -58,7 +58,7 @@ struct HeldCard {
     /// The names of the drivers that have given a wrong answer in their tests.
     wrong_drivers: BTreeSet<String>,
     slot: Arc<GpuSlot>,
-    /// Set while the card is out of service, and may return.
+    /// Set while the card is out of service but may return.
     outage: Option<Backoff>,
 }
 
@@ -80,7 +80,7 @@ impl HeldCard {
         self.drivers.iter().filter(is_reserve).cloned().collect()
     }
 
-    /// Tries the present driver and then the `reserves`. If all fail, the first that may recover keeps trying.
+    /// Tries the present driver and then the `reserves`. If all fail, the first that gave no wrong answer keeps trying.
     fn open(&mut self, pool: &GpuPool, reserves: Vec<ListedAdapter>, admission: Admission) {
         let mut reserves = reserves.into_iter();
         let mut recovering = None;
@@ -116,16 +116,22 @@ impl HeldCard {
         }
     }
 
-    /// Gives the reserves a turn if the card has been out of service for long. A card that has computed wrongly gets none,
-    /// because the fault may be its own.
+    /// Tries the reserves if the card has been out of service for long.
+    ///
+    /// A slot that proves wrong after it has served ends the attempts, because the card itself may be faulty. A slot that
+    /// has never served bars only its driver.
     fn watch(&mut self, pool: &GpuPool) {
-        if self.slot.serving().is_some() || self.slot.is_wrong() {
+        let mut reserves = self.reserves();
+        let is_wrong = self.slot.is_wrong();
+        if self.slot.serving().is_some() || (is_wrong && (self.slot.has_served() || reserves.is_empty())) {
             self.outage = None;
             return;
         }
         let outage = *self.outage.get_or_insert_with(Backoff::begin);
-        let mut reserves = self.reserves();
         if outage.is_due(DRIVER_TURN) && !reserves.is_empty() {
+            if is_wrong {
+                self.wrong_drivers.insert(self.slot.adapter.model_name.clone());
+            }
             let next = reserves.remove(0);
             warn!(
                 next = next.device_name,
@@ -142,7 +148,7 @@ impl HeldCard {
 fn tested_at_once(adapter: &ListedAdapter, admission: Admission) -> Vec<KernelFamily> {
     match admission {
         Admission::AtOnce if adapter.is_hardware => KernelFamily::ALL.to_vec(),
-        // A software adapter compiles slowly, and gets the other work only on demand.
+        // A software adapter compiles slowly, so it tests the other families at their first task.
         Admission::AtOnce => vec![KernelFamily::HexDigits, KernelFamily::Ranges],
         Admission::AtFirstUse => Vec::new(),
         Admission::Only(family) => vec![family],
@@ -156,11 +162,13 @@ pub(crate) struct CardFinder {
     takes_software: bool,
     numbers: CardNumbers,
     cards: Vec<HeldCard>,
+    /// All adapters of the last listing that the finder has followed.
+    listed: Vec<ListedAdapter>,
 }
 
 impl CardFinder {
     pub(crate) fn new(pool: Arc<GpuPool>, choices: Vec<GpuChoice>, numbers: CardNumbers) -> Self {
-        Self { pool, choices, takes_software: true, numbers, cards: Vec::new() }
+        Self { pool, choices, takes_software: true, numbers, cards: Vec::new(), listed: Vec::new() }
     }
 
     pub(crate) fn without_software(self) -> Self {
@@ -180,11 +188,11 @@ impl CardFinder {
 
     fn keep_looking(mut self, mut listing: AdapterListing) {
         let driving = self.pool.options().driving;
-        // Set while the finder lists again and again.
+        // Set while the finder repeats the listing, because a card is expected or out of service.
         let mut waiting = None;
         let mut told: BTreeSet<String> =
             listing.problems.iter().map(|problem| problem.message.clone()).collect();
-        // It may take further listings to tell, so the finder asks once after each of its own.
+        // Caches `census::expects_card` until the next listing, because that call may load drivers.
         let mut expectation = None;
         loop {
             thread::sleep(LOOK_INTERVAL);
@@ -193,7 +201,7 @@ impl CardFinder {
                 card.watch(&self.pool);
             }
             let expects_card = *expectation.get_or_insert_with(|| census::expects_card(&listing, driving));
-            // Such a card may have a new driver, or another driver may crash its process.
+            // A listing may help a card that is out of service: it finds a new driver, or excludes one that crashes.
             let has_outage = self.cards.iter().any(|card| card.outage.is_some());
             waiting = (expects_card || has_outage).then(|| waiting.unwrap_or_else(Backoff::begin));
             let pause_min = if expects_card { Duration::ZERO } else { DRIVER_TURN };
@@ -214,18 +222,36 @@ impl CardFinder {
         }
     }
 
+    /// Returns whether an index, or a scheduler's number, may mean another card in `listing` because an adapter is missing.
+    fn has_shifted(&self, listing: &AdapterListing) -> bool {
+        let is_number = |choice: &GpuChoice| matches!(choice, GpuChoice::Index(_) | GpuChoice::Slurm);
+        let uses_numbers =
+            self.choices.iter().any(is_number) || self.listed.iter().any(|card| card.withheld.is_some());
+        // Each driver of a card has an index of its own.
+        let is_complete = |earlier: &ListedAdapter| {
+            listing
+                .all
+                .iter()
+                .any(|card| card.is_same_card(earlier) && card.reserves.len() >= earlier.reserves.len())
+        };
+        uses_numbers && !self.listed.iter().filter(|card| card.is_hardware).all(is_complete)
+    }
+
     /// Makes the pool hold the cards that the choices select in `listing`.
     fn take(&mut self, listing: &AdapterListing, admission: Admission) {
-        // While a card is missing, its index and its number of a scheduler mean another card.
-        if self.cards.iter().any(|card| card.slot.adapter.is_hardware && !card.is_among(&listing.all)) {
+        // A missing card keeps its slot, and no other card replaces it.
+        let is_missing = |card: &HeldCard| card.slot.adapter.is_hardware && !card.is_among(&listing.all);
+        if self.cards.iter().any(is_missing) || self.has_shifted(listing) {
             return;
         }
+        self.listed.clone_from(&listing.all);
         let mut wanted = listing.matching.clone();
         wanted.retain(|adapter| adapter.is_hardware || self.takes_software);
         if wanted.is_empty() {
             return;
         }
-        for card in self.cards.extract_if(.., |card| !card.is_among(&wanted)) {
+        // A wrong card keeps its slot, since a new slot would take it into service again.
+        for card in self.cards.extract_if(.., |card| !card.is_among(&wanted) && !card.slot.is_wrong()) {
             warn!(
                 device = card.slot.adapter.device_name,
                 "an adapter leaves service, since --gpu chooses one that came later"

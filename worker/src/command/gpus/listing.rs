@@ -59,7 +59,7 @@ impl ListedAdapter {
         format!("{} {:?} {}", self.device_name, self.identity.card, self.driver)
     }
 
-    /// Returns one adapter for each card, with the others as its reserves.
+    /// Returns one adapter for each card, with the card's other adapters as its reserves.
     fn by_card(adapters: &[GpuAdapter]) -> Vec<Self> {
         let mut cards: Vec<Self> = Vec::new();
         for adapter in adapters.iter().map(Self::of) {
@@ -89,8 +89,8 @@ impl ListedAdapter {
         self.identity.card.as_ref()?.uuid.as_deref()
     }
 
-    /// Returns whether `other`, which may be of another listing, is this card. The name counts
-    /// last, because the number in it changes when an identical card comes or goes.
+    /// Returns whether `other`, which may be of another listing, is this card. It compares the bus addresses, or else the
+    /// UUIDs. Names are the last resort, because the number in a name changes when an identical card comes or goes.
     pub(super) fn is_same_card(&self, other: &Self) -> bool {
         let is_same = match (self.bus_address().zip(other.bus_address()), self.uuid().zip(other.uuid())) {
             (Some((own, others)), _) | (None, Some((own, others))) => own == others,
@@ -140,13 +140,13 @@ pub(crate) struct AdapterListing {
     pub(crate) problems: Vec<ListedProblem>,
     /// An error if a choice matches no adapter.
     pub(crate) chosen: Result<Vec<ListedAdapter>, CardFailure>,
-    /// What the choices select that match an adapter.
+    /// The adapters that the choices select. A choice that matches no adapter is ignored here.
     pub(super) matching: Vec<ListedAdapter>,
     /// Set if a driver has failed, so that cards may be missing.
     pub(crate) failure: Option<CardFailure>,
-    /// Whether the loader and a driver load, and offer nothing.
+    /// Whether the Vulkan loader and a driver load, but list no adapter.
     pub(super) is_empty_with_sound_driver: bool,
-    /// That of the device nodes and drivers before the listing.
+    /// The fingerprint of the device nodes and drivers, taken before the listing.
     pub(super) fingerprint: u64,
 }
 
@@ -191,7 +191,7 @@ impl AdapterListing {
                 format!("the Vulkan driver {}", manifest.display()).replace(char::is_control, "\u{fffd}")
             },
         );
-        // The advice behind the semicolon is meant for a card that computes.
+        // The advice after the semicolon is about failed tasks, and does not fit a listing.
         let event = failure.message.split("; ").next().unwrap_or_default();
         let finding = format!("{driver} fails while it lists its cards: {event}");
         let remedy = "update or remove that driver".to_owned();
@@ -201,7 +201,7 @@ impl AdapterListing {
             self.chosen = Err(failure.clone());
         }
         self.failure.get_or_insert(failure);
-        // It is this program that has set the variable.
+        // The worker itself has restricted the drivers, to leave out the failing one.
         self.problems.retain(|problem| problem.code != "drivers_restricted");
         let code = FAILED_DRIVER.to_owned();
         self.problems.push(ListedProblem { code, vendor: None, finding, remedy, message, hides_card: true });
@@ -213,7 +213,7 @@ impl AdapterListing {
         self.chosen
     }
 
-    /// Warns of what hides a card, and of a software adapter that `--gpu` selects.
+    /// Warns of the listing's problems, and of a software adapter that `--gpu` selects.
     pub(crate) fn warn(&self) {
         let is_told = |problem: &&ListedProblem| {
             self.chosen.as_ref().is_err_and(|error| error.message.contains(&problem.message))
@@ -239,7 +239,7 @@ impl AdapterListing {
         }
     }
 
-    /// Says why no card is selected, if that is because all belong to other jobs.
+    /// Warns of each card that belongs to other jobs, unless a hardware card is selected.
     pub(crate) fn warn_of_withheld(&self) {
         if self.matching.iter().any(|adapter| adapter.is_hardware) {
             return;

@@ -16,7 +16,7 @@ use super::listing::ListedAdapter;
 /// The number is the format's version.
 const FILE_NAME: &str = "cards.1.json";
 const FILE_BYTES_MAX: u64 = 1 << 16;
-/// The card that was seen longest ago makes room for a further one.
+/// The file holds at most this many cards. The one that was seen longest ago is dropped first.
 const REMEMBERED_MAX: usize = 2 * CARDS_MAX;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,11 +26,11 @@ struct NumberedCard {
     uuid: Option<String>,
 }
 
-/// The default remembers nothing beyond this run.
+/// The numbers of the known cards. The default value stores no file.
 #[derive(Debug, Default)]
 pub(crate) struct CardNumbers {
     state_dir: Option<PathBuf>,
-    /// The card that was seen last comes last.
+    /// The most recently seen card comes last.
     known: Vec<NumberedCard>,
 }
 
@@ -42,7 +42,7 @@ impl CardNumbers {
         Self { state_dir: Some(state_dir.to_owned()), known }
     }
 
-    /// Returns a unit for each of the `cards`, and none that is `in_use`. A new card gets its index if that is free.
+    /// Returns a unit for each of the `cards`, avoiding the units `in_use`. A new card gets its index if that is free.
     pub(super) fn assign(&mut self, cards: &[ListedAdapter], in_use: &[Unit]) -> Vec<Unit> {
         let describe = |adapter: &ListedAdapter| NumberedCard {
             number: if let Unit::Gpu(number) = adapter.identity.unit { number } else { 0 },
@@ -64,7 +64,7 @@ impl CardNumbers {
         let is_free = |number: u16, numbers: &[Option<u16>]| {
             !in_use.contains(&Unit::Gpu(number)) && !numbers.contains(&Some(number))
         };
-        // A UUID follows a card to another place, so it counts more than the place.
+        // Match by UUID and bus address, then by UUID, then by address. A card that is moved keeps its UUID.
         for likeness in [(true, true), (true, false), (false, true)] {
             for (position, card) in cards.iter().enumerate() {
                 let is_like = |known: &&NumberedCard| {
@@ -107,7 +107,7 @@ impl CardNumbers {
 mod tests {
     use super::*;
 
-    /// Numbers cards, which are given by their bus and UUID, in a run of its own.
+    /// Numbers cards, which are given by their bus and UUID, as a newly started worker does.
     fn run(state_dir: &Path, cards: &[(&str, &str)]) -> Vec<u16> {
         let text = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         let card = |(number, (bus, uuid)): (u16, &(&str, &str))| NumberedCard {

@@ -62,7 +62,7 @@ pub(crate) struct GpuPool {
 pub(crate) enum Admission {
     /// No task then waits for them.
     AtOnce,
-    /// For a job that runs already, and needs only one of them.
+    /// For a job that runs already and needs only one of them, and for a paused worker.
     AtFirstUse,
     /// For a job that is known to need this one.
     Only(KernelFamily),
@@ -225,6 +225,10 @@ impl Gpus for GpuPool {
         self.slots().map(|slot| slot.adapter.identity.clone()).collect()
     }
 
+    fn may_have_cards(&self) -> bool {
+        self.options.was_given_gpu || !self.slots_by_unit().is_empty()
+    }
+
     fn is_opening(&self) -> bool {
         !self.has_opened.load(Ordering::Acquire)
     }
@@ -286,7 +290,7 @@ impl Gpus for GpuPool {
     }
 
     fn drop_caches(&self) -> io::Result<()> {
-        if self.cards().is_empty() {
+        if !self.may_have_cards() {
             return Ok(());
         }
         self.slots().for_each(|slot| slot.mark_stale());

@@ -41,6 +41,8 @@ pub(crate) struct GpuOptions {
     pub(crate) threads: Option<NonZeroUsize>,
     /// Whether a card that fails is opened again. A command that measures a card reports the failure instead.
     pub(crate) reopens: bool,
+    /// Whether the worker was started with `--gpu`. Its card may come later.
+    pub(crate) was_given_gpu: bool,
     /// The time without work after which a card is closed. `None` keeps it open.
     pub(crate) idle_max: Option<Duration>,
     /// `None` if the variants are timed anew.
@@ -73,6 +75,8 @@ struct SlotState {
     variants: Vec<Variant>,
     failures: FailureMemory,
     serves_since: Option<Instant>,
+    /// Whether the slot has ever been in service, and so may have computed a task.
+    has_served: bool,
     reopenings: Reopenings,
     is_wrong: bool,
     /// Whether a quarantine has ended the last process.
@@ -171,6 +175,10 @@ impl GpuSlot {
         self.state().is_wrong
     }
 
+    pub(super) fn has_served(&self) -> bool {
+        self.state().has_served
+    }
+
     pub(super) fn is_open(&self) -> bool {
         self.state().process.is_some()
     }
@@ -226,6 +234,7 @@ impl GpuSlot {
         };
         let mut state = self.state();
         state.serves_since = (!state.is_wrong).then(Instant::now);
+        state.has_served = true;
         self.changes.send_replace(());
         Ok(variant)
     }
