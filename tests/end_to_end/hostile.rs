@@ -201,7 +201,12 @@ fn a_flood_of_messages_about_foreign_replicas_ends_only_that_connection() {
                 stderr: Vec::new(),
                 in_progress: vec![(foreign, 65_535); 100],
             };
-            let failed = WorkerMessage::Failed { replica: foreign, reason: "no\n".repeat(5000), code: None };
+            let failed = WorkerMessage::Failed {
+                replica: foreign,
+                reason: "no\n".repeat(5000),
+                code: None,
+                yielded: false,
+            };
             let corrected = WorkerMessage::Corrected { replica: foreign, digest: Digest([7; 32]) };
             for message in [heartbeat, failed, corrected, cast(&mallory.key, mallory.ballot(foreign), None)] {
                 if mallory.control.writer.feed(&message).await.is_err() {

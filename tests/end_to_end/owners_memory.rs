@@ -136,6 +136,7 @@ fn a_task_waits_while_the_owner_holds_its_memory_from_the_workers_start() {
     let submitted = cluster.submit(&job);
     let refused = worker.wait_for("cannot run a replica");
     assert!(refused.contains(HELD), "{refused}");
+    assert!(refused.contains("a reserve of") && refused.contains("--memory"), "{refused}");
     // The owner's own commands may still use the reserve and the swap.
     succeeds(&run(machine.hosts(command("worker")).arg("compute").arg(&job)));
     machine.set_free(INSTALLED_MB);

@@ -178,14 +178,18 @@ impl ActivityMonitor {
         Some(all)
     }
 
+    /// Returns the number of long computations on the threads and cards of this process.
+    pub(crate) fn computations(&self) -> usize {
+        self.notes().values().filter(|(_, note)| matches!(note, TaskNote::Computing)).count()
+    }
+
     pub fn work_done(&self, placer: &Placer) -> WorkDone {
-        let is_computing = self.notes().values().any(|(_, note)| matches!(note, TaskNote::Computing));
         WorkDone {
             cpu_ballots: self.cpu_ballots.load(Ordering::Relaxed),
             gpu_ballots: self.gpu_ballots.load(Ordering::Relaxed),
             processor_time: process::processor_time().unwrap_or_default(),
             card_time: placer.meter.card_time(),
-            is_computing,
+            is_computing: self.computations() > 0,
         }
     }
 }

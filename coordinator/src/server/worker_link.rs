@@ -187,7 +187,7 @@ fn validate(
 ) -> Result<Option<ValidatedMessage>, InvalidWorkerMessage> {
     Ok(Some(match message {
         WorkerMessage::Cast(bundle) => ValidatedMessage::Cast(validate_bundle(worker, bundle)?),
-        WorkerMessage::Failed { replica, mut reason, code } => {
+        WorkerMessage::Failed { replica, mut reason, code, yielded } => {
             reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
             // The reason is printed in logs and reports.
             let reason = reason.replace(char::is_control, " ");
@@ -195,7 +195,7 @@ fn validate(
                 Some(code) => Refusal { code, reason },
                 None => refusal_from_sentence(reason),
             };
-            ValidatedMessage::Failed { replica, refusal }
+            ValidatedMessage::Failed { replica, refusal, yielded }
         }
         WorkerMessage::Heartbeat { in_progress, draining, paused, mut stderr, mut load, mut details } => {
             for run in &mut stderr {

@@ -95,6 +95,7 @@ pub fn worker_messages() -> Vec<WorkerMessage> {
             replica,
             reason: "no such formula".to_owned(),
             code: Some(RefusalCode::Other),
+            yielded: false,
         },
         WorkerMessage::Heartbeat {
             draining: false,

@@ -61,8 +61,8 @@ impl LightQueue {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn has_runners(&self) -> bool {
-        self.lock().runners > 0
+    pub(super) fn runners(&self) -> usize {
+        self.lock().runners
     }
 
     fn runners_max(&self, executor: &Executor) -> usize {

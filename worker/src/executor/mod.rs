@@ -336,7 +336,17 @@ impl Executor {
 
     /// Returns whether a thread works through the light tasks or the questions.
     pub(crate) fn has_light_work(&self) -> bool {
-        self.light.has_runners() || self.questions.has_runners()
+        self.light_runners() > 0
+    }
+
+    fn light_runners(&self) -> usize {
+        self.light.runners() + self.questions.runners()
+    }
+
+    /// Returns whether some task computes. A program's task that waits for its pieces holds a thread, but does not count.
+    pub(crate) fn is_computing(&self) -> bool {
+        let waiting = self.programs.as_ref().map_or(0, |programs| programs.waiting_threads());
+        self.monitor.computations() + self.light_runners() > waiting
     }
 
     pub(crate) fn card_loads(&self) -> Vec<CardLoad> {

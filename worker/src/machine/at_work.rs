@@ -30,15 +30,21 @@ struct WorkRequests {
 impl AtWork {
     pub(crate) fn note_task(&mut self) {
         self.has_begun_task = true;
+        self.make_requests();
+    }
+
+    fn make_requests(&mut self) {
         self.requests.get_or_insert_with(|| WorkRequests {
             _awake: StayAwake::begin(),
             _session: priority::computes_at_low_priority().then(SessionWatch::start).flatten(),
         });
     }
 
-    /// Withdraws the requests if the worker has computed nothing since the last review.
-    pub(crate) fn review(&mut self, has_tasks: bool) {
-        if !std::mem::take(&mut self.has_begun_task) && !has_tasks {
+    /// Holds the requests if the worker is at work, or has begun a task since the last review. Otherwise withdraws them.
+    pub(crate) fn review(&mut self, is_at_work: bool) {
+        if std::mem::take(&mut self.has_begun_task) || is_at_work {
+            self.make_requests();
+        } else {
             self.requests = None;
         }
     }

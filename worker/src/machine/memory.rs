@@ -134,10 +134,36 @@ impl MemoryBudget {
 
     /// Returns the bytes that a borrowing worker would have for tasks if other programs used none.
     fn capacity(&self, threads: NonZeroUsize, limits: MemoryLimits) -> Option<u64> {
+        let reserve_bytes = limits.machine.map_or(0, |machine| self.owner_reserve_bytes(machine));
+        self.capacity_beside(reserve_bytes, threads, limits)
+    }
+
+    /// Returns the capacity if `reserve_bytes` stay free. What the idle process uses is not for tasks.
+    fn capacity_beside(
+        &self,
+        reserve_bytes: u64,
+        threads: NonZeroUsize,
+        limits: MemoryLimits,
+    ) -> Option<u64> {
+        let idle = self.idle.or(limits.machine);
+        let own_bytes = idle.map_or(0, |idle| idle.physical.own);
         let lendable =
-            limits.machine.map(|machine| machine.installed_bytes - self.owner_reserve_bytes(machine));
-        let all = [lendable, limits.ceiling_bytes, limits.address_space, self.bound_bytes()];
+            limits.machine.map(|machine| machine.installed_bytes.saturating_sub(reserve_bytes + own_bytes));
+        // The process's size includes its code, which a cgroup counts as free.
+        let free_bytes = idle.map_or(0, |idle| idle.allocatable.free);
+        let below_ceiling =
+            limits.ceiling_bytes.map(|bytes| bytes.saturating_sub(own_bytes).max(free_bytes.min(bytes)));
+        let all = [lendable, below_ceiling, limits.address_space, self.bound_bytes()];
         Some(without_headroom(all.into_iter().flatten().min()?, threads))
+    }
+
+    /// Returns the owner's reserve if a task lacks free memory beyond it, and the machine could hold the task without it.
+    fn hindering_reserve_bytes(&self, needed_bytes: u64, limits: MemoryLimits) -> Option<u64> {
+        let (threads, machine) = (self.loan?.threads, limits.machine?);
+        let reserve_bytes = self.owner_reserve_bytes(machine);
+        let beyond_reserve = without_headroom(machine.physical.free.saturating_sub(reserve_bytes), threads);
+        let could_fit = needed_bytes <= self.capacity_beside(0, threads, limits)?;
+        (reserve_bytes > 0 && could_fit && needed_bytes > beyond_reserve).then_some(reserve_bytes)
     }
 
     /// Returns the bytes that would be available for tasks if none were running. `unseen_bytes` of the reservations count as
@@ -272,8 +298,19 @@ pub fn borrow(loan: MemoryLoan) {
 pub fn explain(error: &TooLarge) -> String {
     let limits = MemoryLimits::now();
     let budget = budget();
+    let reserve = budget.hindering_reserve_bytes(error.needed_bytes, limits).map(|bytes| {
+        format!("a reserve of {}, unless its --memory is at least the machine's size", ByteSize(bytes))
+    });
     if budget.is_held(error.needed_bytes, limits) {
-        return format!("{error} while other programs use the rest; it takes the task when they free enough");
+        let held =
+            format!("{error} while other programs use the rest; it takes the task when they free enough");
+        return match reserve {
+            Some(reserve) => format!("{held}; it also leaves them {reserve}"),
+            None => held,
+        };
+    }
+    if let Some(reserve) = reserve {
+        return format!("{error}, because it leaves other programs {reserve}");
     }
     let free = limits.machine.map(|machine| machine.allocatable.free);
     let is_tightest = |bytes: &u64| {
@@ -375,7 +412,12 @@ pub(crate) fn available_bytes(threads: NonZeroUsize) -> Option<u64> {
 /// Returns the memory that the worker tells the coordinator. Clients refuse a job that is too large for every worker, so a
 /// borrowing worker includes what other programs hold at the moment.
 pub(crate) fn offered_bytes(threads: NonZeroUsize) -> Option<u64> {
-    if is_borrowed() { budget().capacity(threads, MemoryLimits::now()) } else { available_bytes(threads) }
+    if !is_borrowed() {
+        return available_bytes(threads);
+    }
+    let mut budget = budget();
+    let limits = budget.measure();
+    budget.capacity(threads, limits)
 }
 
 /// Waits until other tasks have released enough memory, and reserves it. Smaller tasks may overtake this one.
@@ -474,6 +516,23 @@ mod tests {
             assert_eq!(budget.is_owner_short(machine(100, 20)), expected < 3000);
         }
         assert!(!own_budget().is_owner_short(machine(100, 20)));
+    }
+
+    #[test]
+    fn a_container_offers_its_limit_less_the_idle_process() {
+        let budget = borrowed(None);
+        let limits = MemoryLimits { ceiling_bytes: Some(5000 * MEGABYTE), ..machine(9000, 20) };
+        assert_eq!(budget.capacity(THREADS, limits), Some(4980 * MEGABYTE - EXPRESSION_BYTES));
+        assert!(!budget.is_held(4990 * MEGABYTE - EXPRESSION_BYTES, limits));
+    }
+
+    #[test]
+    fn the_reserve_is_named_only_for_a_task_that_could_fit_without_it() {
+        let named = |bound, megabytes: u64| {
+            borrowed(bound).hindering_reserve_bytes(megabytes * MEGABYTE, machine(9500, 20))
+        };
+        assert_eq!([named(None, 8700), named(None, 9300)], [Some(1000 * MEGABYTE); 2]);
+        assert_eq!([named(None, 10_000), named(Some(8000), 8700), named(Some(50_000), 9700)], [None; 3]);
     }
 
     #[test]

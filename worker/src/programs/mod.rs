@@ -11,7 +11,10 @@ use std::{
     collections::VecDeque,
     io,
     num::NonZeroUsize,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicUsize, Ordering},
+    },
 };
 
 use compute::programs::{NotRun, ProgramLaunch, ProgramRunner};
@@ -47,13 +50,26 @@ pub(crate) struct ProgramCache {
     files: Mutex<Arc<Mutex<RecentFiles>>>,
     /// The most recent connection to the coordinator.
     connection: Mutex<Option<Connection>>,
+    /// The number of computing threads that wait for pieces.
+    waiting_threads: AtomicUsize,
     halt: Halt,
     runtime: Handle,
 }
 
 impl ProgramCache {
     pub(crate) fn new(sandboxes: Arc<Sandboxes>, halt: Halt, runtime: Handle) -> Self {
-        Self { sandboxes, files: Mutex::default(), connection: Mutex::default(), halt, runtime }
+        Self {
+            sandboxes,
+            files: Mutex::default(),
+            connection: Mutex::default(),
+            waiting_threads: AtomicUsize::new(0),
+            halt,
+            runtime,
+        }
+    }
+
+    pub(crate) fn waiting_threads(&self) -> usize {
+        self.waiting_threads.load(Ordering::Relaxed)
     }
 
     pub(crate) fn connect(&self, connection: &Connection) {
@@ -135,7 +151,10 @@ impl ProgramRunner for JobPrograms {
         digests: &[Digest],
         is_wanted: &(dyn Fn() -> bool + Sync),
     ) -> Result<Arc<dyn PieceSource>, NotRun> {
-        match self.cache.runtime.block_on(self.pieces.obtain(digests, is_wanted)) {
+        self.cache.waiting_threads.fetch_add(1, Ordering::Relaxed);
+        let obtained = self.cache.runtime.block_on(self.pieces.obtain(digests, is_wanted));
+        self.cache.waiting_threads.fetch_sub(1, Ordering::Relaxed);
+        match obtained {
             Ok(pieces) => Ok(pieces),
             Err(_) if !is_wanted() => Err(NotRun::Cancelled),
             Err(error) => Err(NotRun::Failed(error.to_string())),

@@ -20,9 +20,13 @@ pub(super) struct MemoryShortage {
 
 impl Service {
     pub(super) async fn refuse_for_memory(&mut self, replica: ReplicaId, error: TooLarge) {
+        self.note_shortage(error);
+        self.fail(replica, RefusalCode::InsufficientMemory, memory::explain(&error)).await;
+    }
+
+    fn note_shortage(&mut self, error: TooLarge) {
         let needed_bytes = self.memory_shortage.needed_bytes.into_iter().chain([error.needed_bytes]).min();
         self.memory_shortage = MemoryShortage { needed_bytes, fitting_rounds: 0 };
-        self.fail(replica, RefusalCode::InsufficientMemory, memory::explain(&error)).await;
     }
 
     /// Runs with each round of chores.
@@ -48,7 +52,8 @@ impl Service {
         let replica = self.reassigned.get(&started_as).copied().unwrap_or(started_as);
         if let Some(running) = self.running.remove(&replica) {
             running.control.cancel();
-            self.refuse_for_memory(replica, error).await;
+            self.note_shortage(error);
+            self.give_back(replica, RefusalCode::InsufficientMemory, memory::explain(&error), true).await;
         }
     }
 }

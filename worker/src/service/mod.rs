@@ -372,12 +372,19 @@ impl Service {
     }
 
     fn do_chores(&mut self) {
-        self.at_work.review(!self.running.is_empty());
+        self.at_work.review(self.is_at_work());
         self.executor.units.enforce();
         self.executor.review_caches();
         self.review_tickets();
         self.store_lasting_tickets();
         self.do_paused_chores();
+    }
+
+    /// Returns whether a task computes, or can get on. On a live connection, a task that does not compute fetches its
+    /// files or waits for a task that computes.
+    fn is_at_work(&self) -> bool {
+        let is_wanted = |running: &RunningReplica| running.control.check().is_ok();
+        self.executor.is_computing() || self.session.is_some() && self.running.values().any(is_wanted)
     }
 
     /// Returns whether the coordinator awaits a ballot from this worker or may still fetch a long outcome
@@ -545,7 +552,8 @@ impl Service {
             let replica = lease.replica;
             if let Some(reason) = self.refusal(&lease) {
                 self.tickets.release(&replica);
-                self.send(WorkerMessage::Failed { replica, reason, code: Some(RefusalCode::Other) }).await;
+                let code = Some(RefusalCode::Other);
+                self.send(WorkerMessage::Failed { replica, reason, code, yielded: false }).await;
                 continue;
             }
             self.quorums.record(replica, lease.quorum);
@@ -733,11 +741,15 @@ impl Service {
     }
 
     /// Reports that this worker cannot run a replica.
-    async fn fail(&mut self, replica: ReplicaId, code: RefusalCode, mut reason: String) {
+    async fn fail(&mut self, replica: ReplicaId, code: RefusalCode, reason: String) {
+        self.give_back(replica, code, reason, false).await;
+    }
+
+    async fn give_back(&mut self, replica: ReplicaId, code: RefusalCode, mut reason: String, yielded: bool) {
         self.tickets.release(&replica);
         reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
         warn!(task = %replica.task, %reason, "cannot run a replica");
-        self.send(WorkerMessage::Failed { replica, reason, code: Some(code) }).await;
+        self.send(WorkerMessage::Failed { replica, reason, code: Some(code), yielded }).await;
     }
 
     fn ballots(&mut self, replica: ReplicaId, computed: Computed) -> Vec<BundleItem<Ballot>> {

@@ -172,8 +172,8 @@ pub struct AdmittedWorker {
 pub enum ValidatedMessage {
     /// Ballots with a verified signature. Each inline outcome matches its ballot's digest.
     Cast(Vec<BundleItem<AuthenticBallot>>),
-    /// The worker cannot run a replica.
-    Failed { replica: ReplicaId, refusal: Refusal },
+    /// The worker cannot run a replica, or has `yielded` its memory to other programs.
+    Failed { replica: ReplicaId, refusal: Refusal, yielded: bool },
     /// The worker is alive and is running these replicas.
     Heartbeat {
         in_progress: Vec<(ReplicaId, u16)>,

@@ -313,10 +313,14 @@ impl Core {
                 }
                 return received.into_iter().for_each(|received| self.on_ballot(worker, received));
             }
-            ValidatedMessage::Failed { replica, refusal: Refusal { code, reason } } => {
+            ValidatedMessage::Failed { replica, refusal: Refusal { code, reason }, yielded } => {
                 let lacks_memory = code == RefusalCode::InsufficientMemory;
-                let failed = Input::ReplicaFailed { worker, replica, reason: reason.clone(), lacks_memory };
-                self.note_failure(worker, &replica, &reason);
+                let failed = if lacks_memory && yielded {
+                    Input::ReplicaYielded { worker, replica, reason: reason.clone() }
+                } else {
+                    self.note_failure(worker, &replica, &reason);
+                    Input::ReplicaFailed { worker, replica, reason: reason.clone(), lacks_memory }
+                };
                 self.timeline.interrupt(worker, replica, ReplicaState::Failed, self.clock.now_ms());
                 self.apply_input(failed).inspect(|()| {
                     let worker = worker.short();

@@ -47,8 +47,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     if worker.is_off_duty() {
         return Err(Unfit::OffDuty);
     }
-    // A task with a fallback asks the worker again, because only a refusal ends its wait.
-    if worker.too_large.contains(&tally.terms().id) && !tally.has_fallback {
+    // A task with a fallback asks a worker that is too small again, because only a refusal ends its wait.
+    if worker.too_large.get(&tally.terms().id).is_some_and(|lack| tally.waits_out(*lack)) {
         return Err(Unfit::OutOfMemory);
     }
     if let Some(lack) = tally.terms().needs.iter().find_map(|need| need.lack(&worker.capabilities)) {
@@ -185,7 +185,7 @@ pub(crate) fn admit_insiders(tally: &mut Tally, roster: &WorkerRoster) {
 pub(crate) fn is_capable(tally: &Tally, worker: &Worker) -> bool {
     let terms = tally.terms();
     !worker.is_off_duty()
-        && !worker.too_large.contains(&terms.id)
+        && !worker.too_large.contains_key(&terms.id)
         && terms.needs.iter().all(|need| need.lack(&worker.capabilities).is_none())
         && worker.usable_engines().any(|(engine, _)| terms.engines.contains(engine))
 }

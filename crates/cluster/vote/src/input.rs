@@ -269,6 +269,12 @@ pub enum Input {
         /// Whether the worker has too little memory, so that a larger one may succeed.
         lacks_memory: bool,
     },
+    /// The worker has given up a running replica, because other programs need its memory. The task is not too large.
+    ReplicaYielded {
+        worker: NodeId,
+        replica: ReplicaId,
+        reason: String,
+    },
     Heartbeat {
         worker: NodeId,
         /// The replicas in progress, each with its progress in thousandths.

@@ -190,6 +190,9 @@ pub enum WorkerMessage {
         /// Workers up to version 0.3 send none.
         #[serde(default)]
         code: Option<RefusalCode>,
+        /// The replica had its memory, and the worker has given it up because other programs need that memory.
+        #[serde(default, skip_serializing_if = "Not::not")]
+        yielded: bool,
     },
     /// The worker is alive.
     Heartbeat {

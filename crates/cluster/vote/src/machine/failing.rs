@@ -12,7 +12,7 @@ use crate::{
     dispatch,
     input::{Rejected, TaskKey},
     jobs::{Job, task_of},
-    tally::{Failure, Tally},
+    tally::{Failure, MemoryLack, Tally},
 };
 
 /// A task that all present workers have failed waits this long for a worker that has left.
@@ -38,7 +38,7 @@ impl Machine {
         worker: NodeId,
         replica: ReplicaId,
         reason: String,
-        lacks_memory: bool,
+        lack: Option<MemoryLack>,
         now_ms: u64,
     ) -> Result<(), Rejected> {
         if self.jobs.inquiries.end_comparison(worker, replica, None) {
@@ -50,20 +50,22 @@ impl Machine {
         {
             return Ok(());
         }
-        let may_fit_otherwise = lacks_memory && tally.give_up_faster_formula(replica.number);
-        if may_fit_otherwise || lacks_memory && !tally.has_fallback {
+        let may_fit_otherwise =
+            lack == Some(MemoryLack::Lasting) && tally.give_up_faster_formula(replica.number);
+        let only_declines = |lack: &MemoryLack| may_fit_otherwise || tally.waits_out(*lack);
+        if let Some(lack) = lack.filter(only_declines) {
             // A lack of memory does not count against the task, which waits for a larger worker.
             self.end_lease(&replica, &worker);
             if let Some(tally) = self.jobs.tally_mut(task_of(&replica)) {
                 tally.decline(replica.number, reason);
             }
             if !may_fit_otherwise {
-                self.roster.note_too_large(&worker, replica.task);
+                self.roster.note_too_large(&worker, replica.task, lack);
             }
             self.note_forfeit(worker, task_of(&replica));
             self.evaluate(task_of(&replica), now_ms);
         } else {
-            self.end_as_failed(worker, replica, &reason, lacks_memory);
+            self.end_as_failed(worker, replica, &reason, lack.is_some());
         }
         Ok(())
     }

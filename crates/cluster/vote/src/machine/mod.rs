@@ -56,6 +56,7 @@ use crate::{
     roster::{self, Arrival, WorkerRecord, WorkerRoster},
     schedule::Schedule,
     settlement::{self, Settlement},
+    tally::MemoryLack,
     waiting::{Busy, busy_with, waiting_reason},
 };
 use returning::{Departure, RollCall};
@@ -123,6 +124,7 @@ fn sender_of(input: &Input) -> Option<NodeId> {
     match input {
         Input::BallotCast { ballot, .. } | Input::FindingCast { ballot, .. } => Some(ballot.ballot().worker),
         Input::ReplicaFailed { worker, .. }
+        | Input::ReplicaYielded { worker, .. }
         | Input::Heartbeat { worker, .. }
         | Input::CorrectionAcknowledged { worker, .. } => Some(*worker),
         Input::WorkerJoined { .. }
@@ -154,6 +156,7 @@ fn replica_of(input: &Input) -> Option<(NodeId, ReplicaId)> {
     match input {
         Input::BallotCast { ballot, .. } => Some((ballot.ballot().worker, ballot.ballot().replica)),
         Input::ReplicaFailed { worker, replica, .. }
+        | Input::ReplicaYielded { worker, replica, .. }
         | Input::CorrectionAcknowledged { worker, replica, .. } => Some((*worker, *replica)),
         _ => None,
     }
@@ -347,7 +350,11 @@ impl Machine {
                 )?;
             }
             Input::ReplicaFailed { worker, replica, reason, lacks_memory } => {
-                self.replica_failed(worker, replica, reason, lacks_memory, now_ms)?;
+                let lack = lacks_memory.then_some(MemoryLack::Lasting);
+                self.replica_failed(worker, replica, reason, lack, now_ms)?;
+            }
+            Input::ReplicaYielded { worker, replica, reason } => {
+                self.replica_failed(worker, replica, reason, Some(MemoryLack::Passing), now_ms)?;
             }
             Input::Heartbeat { worker, in_progress } => self.heartbeat(worker, &in_progress, now_ms)?,
             Input::OutcomeHeld { job, index } => self.outcome_held(TaskKey { job, index }, now_ms)?,

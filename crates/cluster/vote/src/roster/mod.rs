@@ -28,6 +28,7 @@ use wire::{
 use crate::{
     input::{Output, OutputQueue, Rejected, TaskKey},
     liveness::{FailureDetector, LivenessConfig},
+    tally::MemoryLack,
 };
 pub(crate) use cards::takes_card_slot;
 pub(crate) use failures::FailureRecord;
@@ -465,9 +466,9 @@ impl WorkerRoster {
     }
 
     /// Records that a worker reported too little memory for a task.
-    pub(crate) fn note_too_large(&mut self, id: &NodeId, task: TaskId) {
+    pub(crate) fn note_too_large(&mut self, id: &NodeId, task: TaskId, lack: MemoryLack) {
         if let Some(worker) = self.workers.get_mut(id) {
-            worker.note_too_large(task);
+            worker.note_too_large(task, lack);
         }
     }
 

@@ -1,7 +1,10 @@
 //! Holds the leader's view of one worker (operator, engines, liveness and leases) and computes its free
 //! capacity.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use job::task::Weight;
 use record::state::standings::{QuarantinedEngines, Standing};
@@ -11,7 +14,7 @@ use wire::{
 };
 
 use super::{cards::CardSlots, failures::FailureRecord, units::NamedUnits};
-use crate::{input::TaskKey, liveness::FailureDetector};
+use crate::{input::TaskKey, liveness::FailureDetector, tally::MemoryLack};
 
 /// The maximum number of light leases per slot. One heavy lease fills a slot.
 pub(crate) const LIGHT_PER_HEAVY: u32 = 64;
@@ -82,7 +85,7 @@ pub(crate) struct Worker {
     pub(crate) catching_up: BTreeSet<TaskKey>,
     pub(crate) leases: BTreeSet<ReplicaId>,
     /// Tasks that the worker has declined for lack of memory since it last joined.
-    pub(crate) too_large: BTreeSet<TaskId>,
+    pub(crate) too_large: BTreeMap<TaskId, MemoryLack>,
     pub(crate) capabilities: Capabilities,
     /// The slots of the threads.
     slots: u32,
@@ -148,7 +151,7 @@ impl Worker {
             failures: FailureRecord::default(),
             catching_up: BTreeSet::new(),
             leases: BTreeSet::new(),
-            too_large: BTreeSet::new(),
+            too_large: BTreeMap::new(),
             capabilities: Capabilities::default(),
             slots: 1,
             card_slots: CardSlots::default(),
@@ -176,11 +179,11 @@ impl Worker {
         self.card_slots.total = in_service.min(self.units.usable(Engine::Gpu).count());
     }
 
-    pub(super) fn note_too_large(&mut self, task: TaskId) {
+    pub(super) fn note_too_large(&mut self, task: TaskId, lack: MemoryLack) {
         if self.too_large.len() >= TOO_LARGE_MAX {
             self.too_large.pop_first();
         }
-        self.too_large.insert(task);
+        self.too_large.insert(task, lack);
     }
 
     pub(crate) fn is_present(&self) -> bool {

@@ -42,6 +42,15 @@ pub(super) struct Failures {
     are_enough: bool,
 }
 
+/// How a worker lacks the memory for a task.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MemoryLack {
+    /// The replica did not fit when it was to begin. A leaner way may fit.
+    Lasting,
+    /// The replica did fit, until other programs needed the memory. Its checkpoints serve only the same formula.
+    Passing,
+}
+
 impl Tally {
     /// Records a failure of a replica without a lease, and excludes its worker from the task.
     pub(crate) fn fail(&mut self, number: u32, failure: Failure) {
@@ -78,6 +87,11 @@ impl Tally {
     pub(crate) fn decline(&mut self, number: u32, reason: String) {
         self.too_large = Some(reason);
         self.forfeit(number);
+    }
+
+    /// Returns whether the task waits for memory that a worker lacks, instead of counting the lack towards its fallback.
+    pub(crate) fn waits_out(&self, lack: MemoryLack) -> bool {
+        lack == MemoryLack::Passing || !self.has_fallback
     }
 
     /// The most recent reason that a worker gave for declining the task for lack of memory.

@@ -28,8 +28,8 @@ use wire::{
 use crate::input::TaskTerms;
 
 pub use count::CountResult;
-pub(crate) use failures::Failure;
 use failures::Failures;
+pub(crate) use failures::{Failure, MemoryLack};
 pub(crate) use leases::Lapse;
 pub(crate) use replica::{Interruption, WorkerLoss};
 pub use replica::{IssuedReplica, Placement};

@@ -67,6 +67,17 @@ fn a_worker_that_lacks_the_memory_for_the_faster_formula_gets_the_smaller_one() 
 }
 
 #[test]
+fn a_task_keeps_the_faster_formula_when_a_worker_yields_its_memory() {
+    let policy = Policy { distinct: vec![Axis::Formula], ..Policy::default() };
+    let mut cluster = with_job(3, policy, HeavyTasks::long(1));
+    let lent = cluster.busy().into_iter().find(|worker| cluster.held[worker].formula == Formula::Ramanujan);
+    let lent = lent.expect("one worker has the faster formula");
+    cluster.yield_memory(lent);
+    assert!(!cluster.busy().contains(&lent));
+    assert_eq!(cluster.formulas(), ["chudnovsky", "ramanujan"]);
+}
+
+#[test]
 fn a_search_costs_a_quorum_for_each_long_task_and_all_replicas_for_short_ones() {
     for (seconds, expected) in [(10, 24..=24), (1, 30..=36)] {
         let mut cluster = with_job(6, Policy::default(), HeavyTasks::unknown(12));

@@ -296,6 +296,12 @@ impl LongCluster {
         self.handle(Input::ReplicaFailed { worker: id(worker), replica, reason, lacks_memory: true });
     }
 
+    pub(crate) fn yield_memory(&mut self, worker: u16) {
+        let replica = self.held.remove(&worker).expect("the worker has a lease").replica;
+        let reason = "the owner needs the memory".to_owned();
+        self.handle(Input::ReplicaYielded { worker: id(worker), replica, reason });
+    }
+
     /// The formulas of the leases, by name.
     pub(crate) fn formulas(&self) -> Vec<&'static str> {
         let mut names: Vec<_> = self.held.values().map(|held| held.formula.name()).collect();
