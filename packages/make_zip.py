@@ -17,7 +17,7 @@ EXECUTABLES = ["coordinator.exe", "worker.exe"]
 # Every Windows 10 has these. The worker loads Vulkan's library, which comes with a card's driver, only when it needs it.
 SYSTEM_LIBRARIES = re.compile(
     r"(api-ms-win-core-[a-z0-9-]+|advapi32|bcrypt|bcryptprimitives|combase|dxgi|iphlpapi|kernel32|msvcrt|ntdll|ole32|oleaut32"
-    r"|pdh|powrprof|psapi|rpcrt4|shell32|user32|userenv|ws2_32)\.dll",
+    r"|pdh|powrprof|psapi|rpcrt4|setupapi|shell32|user32|userenv|ws2_32)\.dll",
     re.IGNORECASE,
 )
 # The executables contain a part of this C library.
