@@ -8,7 +8,7 @@ use std::{
 
 use quorate_tests::{
     cluster::Cluster,
-    process::{Process, command, run},
+    process::{self, NO_GPU_RECORDS, NORMAL_PRIORITY, Process, run},
 };
 use tempfile::TempDir;
 
@@ -18,6 +18,13 @@ struct PrintedSetting {
     setting: String,
     value: String,
     source: String,
+}
+
+/// Builds a command without the settings that the other tests give it.
+fn command(name: &str) -> Command {
+    let mut command = process::command(name);
+    command.env_remove(NORMAL_PRIORITY).env_remove(NO_GPU_RECORDS);
+    command
 }
 
 fn folder() -> TempDir {

@@ -45,10 +45,14 @@ fn a_token_is_read_from_a_file_however_it_was_written_and_from_standard_input() 
     piped.wait_for("joined");
 
     std::fs::write(&path, cluster.token("alice", &["--client"])).expect("writable");
-    let by_flag = run(command("coordinator").args(["workers", "--coordinator", &from_file]));
-    let mut by_variable = command("coordinator");
-    by_variable.arg("workers").env("QUORATE_COORDINATOR", "@~/token").env("HOME", cluster.folder());
-    for output in [by_flag, run(&mut by_variable)] {
+    let list_workers = || {
+        let mut client = command("coordinator");
+        client.arg("workers").env("HOME", cluster.folder()).env_remove("XDG_STATE_HOME");
+        client
+    };
+    let by_flag = run(list_workers().args(["--coordinator", &from_file]));
+    let by_variable = run(list_workers().env("QUORATE_COORDINATOR", "@~/token"));
+    for output in [by_flag, by_variable] {
         assert!(
             output.status.success() && all_output(&output).contains("powershell"),
             "{}",
@@ -78,7 +82,9 @@ fn a_file_without_a_token_is_named_with_what_is_wrong() {
 #[test]
 fn no_message_repeats_a_token() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let run_here = |command: &mut Command| run(command.env("HOME", folder.path()).current_dir(folder.path()));
+    let run_here = |command: &mut Command| {
+        run(command.env("HOME", folder.path()).env_remove("XDG_STATE_HOME").current_dir(folder.path()))
+    };
     let issue = ["token", "--operator", "ada", "--client", "--address", "127.0.0.1:1"];
     let token = all_output(&run_here(command("coordinator").args(issue)));
     let token = token.trim();

@@ -203,7 +203,7 @@ pub enum WorkerMessage {
         #[serde(default)]
         draining: bool,
         /// The worker's owner has paused it. It has stopped its replicas, and wants them back when the pause ends.
-        #[serde(default, skip_serializing_if = "Not::not")]
+        #[serde(default)]
         paused: bool,
         /// Standard error of failed runs, sent before the ballot of their task.
         #[serde(default)]
