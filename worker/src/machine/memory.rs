@@ -159,7 +159,8 @@ impl MemoryBudget {
 
     /// Returns the owner's reserve if a task lacks free memory beyond it, and the machine could hold the task without it.
     fn hindering_reserve_bytes(&self, needed_bytes: u64, limits: MemoryLimits) -> Option<u64> {
-        let (threads, machine) = (self.loan?.threads, limits.machine?);
+        let threads = self.loan?.threads;
+        let machine = limits.machine?;
         let reserve_bytes = self.owner_reserve_bytes(machine);
         let beyond_reserve = without_headroom(machine.physical.free.saturating_sub(reserve_bytes), threads);
         let could_fit = needed_bytes <= self.capacity_beside(0, threads, limits)?;
