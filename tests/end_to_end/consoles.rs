@@ -14,7 +14,6 @@ use quorate_tests::{
     process::{Process, TIMEOUT, command, executable, printed, run, until},
 };
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
 
 /// A process whose standard streams lead to one socket, which is full from the start.
 struct BlockedProcess {
@@ -130,7 +129,7 @@ fn lines_that_a_full_disk_refuses_are_counted_in_the_log_whatever_its_filter() {
         "--state-dir",
     ]);
     let mut server = Process::start(serve.arg(folder.path()));
-    let notice: Value = serde_json::from_str(&server.wait_for("lost")).expect("JSON");
+    let notice: serde_json::Value = serde_json::from_str(&server.wait_for("lost")).expect("JSON");
     assert!(notice["level"] == "WARN" && notice["fields"]["lost_lines"].as_u64() >= Some(1), "{notice}");
     server.terminate();
     assert_eq!(server.wait().0, Some(0));

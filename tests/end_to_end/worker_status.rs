@@ -13,8 +13,9 @@ use quorate_tests::{
 };
 use serde_json::{Value, json};
 
+#[cfg(target_os = "linux")]
+use crate::full_disks::SmallDisk;
 use crate::{
-    full_disks::SmallDisk,
     gpu::{gpu_worker, no_adapter},
     worker_tickets::stop,
 };
@@ -196,6 +197,7 @@ fn without_flags_the_commands_reach_a_peer_and_a_worker() {
     succeeds(&of_peer(&["status"]));
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn a_worker_is_paused_on_a_full_disk() {
     let mut cluster = Cluster::start();
