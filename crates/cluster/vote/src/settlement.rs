@@ -14,12 +14,14 @@ use crate::{
 
 /// The maximum number of unacknowledged corrections per worker. Further ones evict an existing one.
 const PENDING_CORRECTIONS_MAX: usize = 4096;
+/// How long the winners have to reconnect before their outcome is lost. Embedded workers all do so when a card opens.
+const RECONNECT_MS: u64 = 5000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SettlementTimer {
     /// The deadline for a dissenter's acknowledgement.
     Correction(TaskKey, NodeId),
-    /// After a restart, the deadline for the holders of the accepted outcome to reconnect.
+    /// The deadline for the holders of the accepted outcome to reconnect.
     Outcome(TaskKey),
 }
 
@@ -89,11 +91,27 @@ impl Settlement {
             winners.into_iter().find(|worker| !decision.asked.contains(worker) && roster.is_present(worker));
         if let Some(worker) = next {
             decision.asked.insert(worker);
+            decision.fetching.push(worker);
             outputs.push_back(Output::Fetch { worker, job: id, index, digest: decision.accepted });
         } else {
             decision.rerun = true;
         }
         next.is_some()
+    }
+
+    /// Returns whether an outcome that nobody can recompute may still arrive: a fetch of it runs, or its winners still have
+    /// time to reconnect. That time begins with the first call that finds no fetch.
+    pub(crate) fn awaits_outcome(&mut self, task: TaskKey, jobs: &mut Jobs, now_ms: u64) -> bool {
+        let Some(decision) = jobs.tally_mut(task).and_then(Tally::decision_mut) else { return false };
+        if !decision.fetching.is_empty() {
+            return true;
+        }
+        let lost_from_ms = *decision.lost_from_ms.get_or_insert_with(|| {
+            let deadline_ms = now_ms.saturating_add(RECONNECT_MS);
+            self.timers.insert((deadline_ms, SettlementTimer::Outcome(task)));
+            deadline_ms
+        });
+        now_ms < lost_from_ms
     }
 
     /// Notes that a worker may hold a task's outcome or evidence, so that it is asked when it reconnects.
@@ -410,6 +428,8 @@ mod tests {
             held: false,
             corrections: BTreeMap::from([(worker(2), Correction::Waiting)]),
             asked: BTreeSet::new(),
+            fetching: Vec::new(),
+            lost_from_ms: None,
             rerun: false,
         });
         settlement.add_pending(worker(2), TASK, &mut jobs, &mut roster);

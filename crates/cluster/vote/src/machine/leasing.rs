@@ -287,7 +287,7 @@ impl Machine {
         let is_answered = tally.outstanding().next().is_none();
         if !tally.is_open() {
             if is_answered {
-                self.lose_outcome(task);
+                self.give_up_outcome(task);
             }
             // An outstanding replica may still deliver the outcome.
             return self.jobs.remove_vacancy(task);

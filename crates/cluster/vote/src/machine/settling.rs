@@ -20,7 +20,7 @@ impl Machine {
         }
     }
 
-    /// Keeps a vacancy on a decided task whose outcome must be recomputed. Marks the outcome as lost when all
+    /// Keeps a vacancy on a decided task whose outcome must be recomputed. Gives the outcome up when all
     /// attempts are used up.
     pub(super) fn recompute_outcome(&mut self, task: TaskKey) {
         let Some(job) = self.jobs.get(&task.job) else { return };
@@ -29,9 +29,18 @@ impl Machine {
         if is_missing && tally.vacant_seats() > 0 && !job.state().is_over() {
             self.schedule.post(task, &mut self.jobs);
         } else if is_missing && tally.outstanding().next().is_none() {
-            self.lose_outcome(task);
+            self.give_up_outcome(task);
         } else {
             self.jobs.remove_vacancy(task);
+        }
+    }
+
+    /// Marks an outcome that nobody can recompute as lost, unless a winner may still deliver it.
+    pub(super) fn give_up_outcome(&mut self, task: TaskKey) {
+        if self.is_unheld(task) && self.settlement.awaits_outcome(task, &mut self.jobs, self.now_ms) {
+            self.jobs.remove_vacancy(task);
+        } else {
+            self.lose_outcome(task);
         }
     }
 
@@ -69,6 +78,9 @@ impl Machine {
             && let Some(decision) = self.jobs.tally_mut(task).and_then(Tally::decision_mut)
         {
             decision.asked.insert(worker);
+            if let Some(ended) = decision.fetching.iter().position(|asked| *asked == worker) {
+                decision.fetching.swap_remove(ended);
+            }
             self.fetch_outcome(task);
         }
         Ok(())

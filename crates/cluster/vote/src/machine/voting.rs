@@ -219,6 +219,8 @@ impl Machine {
             held: false,
             corrections,
             asked: BTreeSet::new(),
+            fetching: Vec::new(),
+            lost_from_ms: None,
             rerun: false,
         });
         job.vacancies.remove(index);

@@ -75,6 +75,8 @@ impl Tally {
                 held: false,
                 corrections: uncorrected.iter().map(|worker| (*worker, Correction::Undelivered)).collect(),
                 asked: BTreeSet::new(),
+                fetching: Vec::new(),
+                lost_from_ms: None,
                 rerun: false,
             }),
             ended @ (Verdict::Undecided | Verdict::Failed(_)) => TallyState::Exhausted(ended.clone()),

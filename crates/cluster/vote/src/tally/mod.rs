@@ -106,6 +106,10 @@ pub struct Decision {
     pub corrections: BTreeMap<NodeId, Correction>,
     /// The winners that have been asked for the outcome, including the current request.
     pub(crate) asked: BTreeSet<NodeId>,
+    /// One entry for each fetch that has not ended. A winner that connects anew is asked beside the running fetches.
+    pub(crate) fetching: Vec<NodeId>,
+    /// Once nobody can deliver or recompute the outcome, the time until which a winner may still reconnect.
+    pub(crate) lost_from_ms: Option<u64>,
     /// Whether the outcome must be recomputed because no connected winner delivers it.
     pub(crate) rerun: bool,
 }

@@ -186,6 +186,8 @@ pub(crate) struct VoteCluster {
     pub(crate) liveness_changes: Vec<(u64, NodeId, Liveness)>,
     /// The leases and corrections in the order in which they were sent.
     pub(crate) sent: Vec<(NodeId, SentKind)>,
+    /// If set, collects the workers that are asked for an outcome, and the test reports the end of each fetch.
+    pub(crate) open_fetches: Option<Vec<NodeId>>,
     liveness: Option<LivenessConfig>,
     queue: VecDeque<Input>,
     seed: u64,
@@ -224,6 +226,7 @@ impl VoteCluster {
             deciding: BTreeMap::new(),
             liveness_changes: Vec::new(),
             sent: Vec::new(),
+            open_fetches: None,
             liveness: detector_config,
             queue: VecDeque::new(),
             seed,
@@ -520,6 +523,10 @@ impl VoteCluster {
                     self.queue.extend(self.decided_searches());
                 }
                 Output::Fetch { worker, job, index, digest } => {
+                    if let Some(fetches) = &mut self.open_fetches {
+                        fetches.push(worker);
+                        continue;
+                    }
                     let holds = self.worker(worker).stored.get(&index) == Some(&digest);
                     self.queue.push_back(if holds {
                         Input::OutcomeHeld { job, index }

@@ -10,6 +10,7 @@ mod corrections;
 mod counting;
 mod failures;
 mod fairness;
+mod fetches;
 mod finishing;
 mod formulas;
 mod growth;
