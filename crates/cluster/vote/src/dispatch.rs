@@ -173,7 +173,9 @@ pub(crate) fn place_auditor(
 /// Lets the workers that computed the outcome on trial audit it, but only if no other present worker can.
 pub(crate) fn admit_insiders(tally: &mut Tally, roster: &WorkerRoster) {
     let Some(trial) = tally.trial().filter(|trial| !trial.insiders) else { return };
-    let mut present = roster.iter().filter(|(_, worker)| worker.is_present() && !worker.is_off_duty());
+    let is_at_work =
+        |worker: &Worker| worker.is_present() && !worker.is_off_duty() && !worker.failures.is_resting();
+    let mut present = roster.iter().filter(|(_, worker)| is_at_work(worker));
     let is_outsider_left = tally.awaited_audits(trial).next().is_some()
         || present.any(|(id, worker)| place_auditor(tally, trial, id, worker).is_ok());
     if !is_outsider_left && let Some(trial) = tally.trial_mut() {

@@ -82,10 +82,14 @@ impl Machine {
         let Some(job) = self.jobs.get_mut(&replica.job) else { return };
         let Some(tally) = job.tallies.get_mut(replica.index) else { return };
         let weight = tally.terms().weight;
+        let was_resting = self.roster.is_resting(&worker);
         let failure = self
             .roster
             .change_failures(&worker, |record| record.note_failure(worker, task, weight, reason, now_ms));
         let Some(failure) = failure else { return };
+        if self.roster.is_resting(&worker) && !was_resting {
+            self.schedule.recheck_watched();
+        }
         let earlier = tally.failures().len();
         tally.fail(replica.number, Failure { lacks_memory, ..failure });
         if tally.is_open() && tally.failures().len() > earlier {
@@ -122,9 +126,13 @@ impl Machine {
     pub(super) fn strike_failed_workers(&mut self, task: TaskKey) {
         let Some(tally) = self.jobs.tally(task) else { return };
         for failure in tally.failures().iter().filter(|failure| !failure.lacks_memory) {
+            let was_resting = self.roster.is_resting(&failure.worker);
             self.roster.change_failures(&failure.worker, |record| {
                 record.strike(failure, tally.terms().weight, self.now_ms);
             });
+            if self.roster.is_resting(&failure.worker) && !was_resting {
+                self.schedule.recheck_watched();
+            }
         }
     }
 

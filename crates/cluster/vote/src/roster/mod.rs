@@ -162,6 +162,10 @@ impl WorkerRoster {
         result
     }
 
+    pub(crate) fn is_resting(&self, id: &NodeId) -> bool {
+        self.workers.get(id).is_some_and(|worker| worker.failures.is_resting())
+    }
+
     /// See [`FailureRecord::note_completion`].
     pub(crate) fn note_completion(&mut self, id: &NodeId, weight: Weight) -> Vec<TaskKey> {
         match self.workers.get_mut(id) {

@@ -456,7 +456,7 @@ impl Schedule {
         }
     }
 
-    /// Has a task evaluated again when a worker leaves, falls silent or changes its standing.
+    /// Has a task evaluated again when a worker leaves, falls silent, begins to rest or changes its standing.
     pub(crate) fn watch(&mut self, task: TaskKey) {
         self.watched.insert(task);
     }

@@ -414,6 +414,20 @@ fn insiders_audit_after_the_last_outsider_leaves_without_a_lease() {
 }
 
 #[test]
+fn an_outsider_that_rests_after_its_failures_does_not_block_insiders() {
+    for seed in 0..40 {
+        let mut cluster = VoteCluster::new(false, seed);
+        for operator in ["a", "b", "c"] {
+            cluster.add(operator, FakeBehaviour::Honest);
+        }
+        cluster.add("d", FakeBehaviour::Fails);
+        cluster.submit(Policy { quorum: 3, ..replicated_and_audited(1) }, 32);
+        cluster.run_until_idle();
+        assert_eq!(cluster.verdicts.len(), 32, "seed {seed}");
+    }
+}
+
+#[test]
 fn an_outsider_that_cannot_audit_does_not_block_insiders() {
     for seed in 0..40 {
         let mut cluster = VoteCluster::new(false, seed);
