@@ -339,9 +339,16 @@ impl<D: SimDecider> World<D> {
                 self.invariants.step(machine, self.network.scheduled(), waiting)?;
             }
         }
+        self.apply_committed()?;
+        // The time may have ended while an entry was on its way to the disk.
+        while self.follower.size() < self.driver.machine().state().size()
+            && self.network.now_us() <= end_us + lease_us
+            && self.step()?
+        {
+            self.apply_committed()?;
+        }
         let workers = WorkersView::new(self);
         self.invariants.check_final_state(self.driver.machine(), &self.scenario, &workers)?;
-        self.apply_committed()?;
         crate::invariants::replayable::check_same(&self.follower, self.driver.machine().state())?;
         Ok(())
     }
