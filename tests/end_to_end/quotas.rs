@@ -6,7 +6,7 @@ use std::{
     ffi::{OsStr, OsString},
     fs,
     os::unix::fs::symlink,
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::Command,
 };
 
@@ -75,10 +75,11 @@ fn read(cluster: &Cluster, key: &str) -> String {
     succeeds(&cluster.run_client(&["get", key]))
 }
 
-fn archive(cluster: &Cluster, folder: &Path) {
+fn archive_command(cluster: &Cluster) -> Command {
     let mut archive = command("coordinator");
     archive.args(["ledger", "archive", "--before", "0s", "--state-dir"]).arg(cluster.state_dir());
-    succeeds(&run(archive.arg(folder)));
+    archive.arg(cluster.folder().join("archive"));
+    archive
 }
 
 fn until_writes_are_taken(cluster: &Cluster) {
@@ -99,7 +100,7 @@ fn a_quota_that_shows_only_at_a_sync_refuses_writes_and_loses_none() {
     cluster.crash_coordinator_with_variables(&quota.variables());
     assert!(read(&cluster, "world/0").contains(&last));
     until(|| status(&cluster), |text| text.contains(REFUSED) && text.contains("under its quota"));
-    archive(&cluster, &cluster.folder().join("archive"));
+    succeeds(&run(&mut archive_command(&cluster)));
     until_writes_are_taken(&cluster);
     verify_ledger(&cluster);
 }
@@ -118,6 +119,20 @@ fn a_write_waits_while_a_lowered_quota_leaves_nothing() {
     cluster.crash_coordinator();
     assert!(read(&cluster, "shape").contains("round"));
     assert!(read(&cluster, "colour").contains("green"));
+    verify_ledger(&cluster);
+}
+
+#[test]
+fn work_goes_on_after_an_archive_has_met_the_quota() {
+    let (cluster, quota) = Quota::start_cluster(AMPLE);
+    quota.set("0 early");
+    let archiver = Process::start(&mut archive_command(&cluster));
+    until(|| status(&cluster), |text| text.contains(REFUSED) && text.contains("under its quota"));
+
+    quota.set(AMPLE);
+    let (code, text) = archiver.wait();
+    assert_eq!(code, Some(0), "{text}");
+    until_writes_are_taken(&cluster);
     verify_ledger(&cluster);
 }
 

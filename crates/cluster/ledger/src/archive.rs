@@ -57,7 +57,7 @@ impl LedgerReader {
     pub fn archive(&self, folder: &str, before_ms: u64) -> Result<Archived, LedgerError> {
         let _lock = self.state.archiving.lock();
         let state = self.applied()?.state;
-        self.write_snapshot()?;
+        self.write_snapshot_between_checkpoints()?;
         let limit = (state.size() - 1) / BLOCK_ENTRIES;
         let mut archived = Archived { entries: self.release_ended_jobs(&state)?, ..Archived::default() };
         loop {

@@ -114,6 +114,14 @@ impl LedgerReader {
         Some(applied)
     }
 
+    /// Syncs the snapshot if it has found no room. New work is refused until that sync, so no checkpoint would bring it.
+    pub(crate) fn write_snapshot_between_checkpoints(&self) -> Result<(), LedgerError> {
+        self.write_snapshot()?;
+        let waiting_files = self.ballast().map_or(0, |ballast| ballast.shortage().borrow().waiting_files);
+        if waiting_files > 0 { self.database.persist() } else { Ok(()) }
+    }
+
+    /// The snapshot is durable after the next sync of the database.
     pub(crate) fn write_snapshot(&self) -> Result<(), LedgerError> {
         let Ok(applied) = self.applied_now() else { return Ok(()) };
         let tree = self.snapshot_now()?.root(applied.state.size())?;

@@ -50,7 +50,7 @@ impl<'l> ExpiryRound<'l> {
     pub(super) fn begin(ledger: &'l LedgerReader, limit: LedgerLimit) -> Result<Self, LedgerError> {
         let needs = ledger.with_applied(|applied| EntryNeeds::of(&applied.state, unix_now_ms()))?;
         // A snapshot from before the base would be useless to the next start.
-        ledger.write_snapshot()?;
+        ledger.write_snapshot_between_checkpoints()?;
         let snapshot = ledger.snapshot_now()?;
         Ok(Self {
             ledger,
