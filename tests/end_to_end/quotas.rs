@@ -90,7 +90,10 @@ fn until_writes_are_taken(cluster: &Cluster) {
 fn a_quota_that_shows_only_at_a_sync_refuses_writes_and_loses_none() {
     let (mut cluster, quota) = Quota::start_cluster("1000000000 late");
     let last = write_until_refused(&cluster, "under its quota", |sequence| {
-        if sequence == 24 {
+        // The archive must free more than the journal and the ballast grow, and the database needs room to shrink.
+        if sequence == 40 {
+            let ballast = cluster.state_dir().join("ledger.ballast");
+            until(|| fs::metadata(&ballast).map_or(0, |file| file.len()), |bytes| *bytes >= 26 << 20);
             let used = succeeds(&run(Command::new("du").args(["-s", "-B1"]).arg(cluster.state_dir())));
             quota.set(&format!("{} late", used.split_whitespace().next().expect("a size")));
         }

@@ -56,6 +56,8 @@ pub(crate) struct PageCount {
     pub(crate) reusable_bytes: u64,
     /// When the database had last changed, if another count would find the same.
     settled: Option<SystemTime>,
+    /// The free space at that count. With more of it, the database may be able to shrink.
+    free_bytes: u64,
 }
 
 impl PageCount {
@@ -71,7 +73,8 @@ impl PageCount {
         if occupied_bytes(ledger.path()) < worthwhile_bytes {
             return Ok(Self::default());
         }
-        if self.settled.is_some() && self.settled == modified() {
+        let has_more_room = free_bytes.saturating_sub(self.free_bytes) >= Ballast::STEP_BYTES;
+        if self.settled.is_some() && self.settled == modified() && !has_more_room {
             return Ok(self);
         }
         // A commit that fails for lack of space would hold the ledger up.
@@ -99,6 +102,52 @@ impl PageCount {
             RoomLimit::Quota => Ballast::SLACK_BYTES,
             RoomLimit::FileSize => 0,
         };
-        Ok(Self { reusable_bytes: unused_bytes().saturating_sub(copies_bytes), settled })
+        Ok(Self { reusable_bytes: unused_bytes().saturating_sub(copies_bytes), settled, free_bytes })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use job::outcome::Outcome;
+    use ledger::{Durability, Ledger, LedgerBatch, ShortOutcome};
+    use wire::{identity::SecretKey, ids::JobId};
+
+    use super::*;
+
+    /// Stores 4 MB of outcomes for each of three jobs, and forgets the first two.
+    fn ledger_with_free_pages(state_dir: &Path) -> Ledger {
+        let key = SecretKey::from_seed(&[7; 32]);
+        let mut ledger = Ledger::open(state_dir, &key, Durability::Synced).expect("a ledger");
+        let jobs = [1, 2, 3].map(|number| JobId([number; 16]));
+        let checkpoint = || LedgerBatch { needs_checkpoint: true, ..LedgerBatch::default() };
+        for job in jobs {
+            let outcome = |number: u32| {
+                let bytes = number.to_le_bytes().repeat(250);
+                ShortOutcome { job, digest: Outcome::digest_of_bytes(&bytes), bytes }
+            };
+            let outcomes = (0..4000).map(outcome).collect();
+            ledger.append(&LedgerBatch { outcomes, ..checkpoint() }).expect("writable");
+        }
+        ledger.append(&LedgerBatch { forget: jobs[..2].to_vec(), ..checkpoint() }).expect("writable");
+        ledger
+    }
+
+    #[test]
+    fn a_database_that_had_no_room_to_shrink_does_so_once_the_quota_leaves_more() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let ledger = ledger_with_free_pages(folder.path());
+        let reader = ledger.reader();
+        let quota = |free_bytes: u64| DiskFigures {
+            free_bytes,
+            reserve_bytes: 24 << 20,
+            limit: RoomLimit::Quota,
+            ..DiskFigures::default()
+        };
+        let count = PageCount::default().renewed(reader, quota(6 << 20)).expect("a count");
+        let full_bytes = occupied_bytes(reader.path());
+        assert!(count.reusable_bytes > 0, "{count:?}");
+
+        count.renewed(reader, quota(20 << 20)).expect("a count");
+        assert!(occupied_bytes(reader.path()) < full_bytes / 2, "{count:?}, {full_bytes} bytes");
     }
 }
