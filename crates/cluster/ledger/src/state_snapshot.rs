@@ -114,11 +114,11 @@ impl LedgerReader {
         Some(applied)
     }
 
-    /// Syncs the snapshot if it has found no room. New work is refused until that sync, so no checkpoint would bring it.
+    /// Also syncs the snapshot. If its pages found no room, new work would be refused until a sync, and without work no
+    /// checkpoint brings one.
     pub(crate) fn write_snapshot_between_checkpoints(&self) -> Result<(), LedgerError> {
         self.write_snapshot()?;
-        let waiting_files = self.ballast().map_or(0, |ballast| ballast.shortage().borrow().waiting_files);
-        if waiting_files > 0 { self.database.persist() } else { Ok(()) }
+        self.database.persist()
     }
 
     /// The snapshot is durable after the next sync of the database.
