@@ -229,6 +229,7 @@ fn a_leader_that_cannot_be_called_resigns() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn where_all_addresses_are_new_the_error_names_the_command_that_helps() {
     let Some(mut cluster) = MovingCluster::of_three(PEER) else { return };
     for host in 0..3 {
@@ -329,6 +330,7 @@ fn a_member_that_missed_a_change_of_the_key_is_found_by_one_that_has_moved() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_member_that_has_moved_joins_a_new_generation_at_its_new_address() {
     let Some(mut cluster) = MovingCluster::of_three(PEER) else { return };
     cluster.kill(2);

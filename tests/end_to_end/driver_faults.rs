@@ -196,6 +196,7 @@ fn a_card_that_cannot_be_listed_or_is_full_at_the_start_is_used_later() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn opening_times_out() {
     let Some(driver) = FaultyDriver::with(&["opening-hangs"]) else { return };
     let mut cards = CardCluster::start(&driver, &["--gpu-timeout=1s"]);

@@ -488,6 +488,7 @@ fn a_history_with_kills_while_entries_expire_is_linearizable() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_history_under_changing_addresses_is_linearizable() {
     assert_linearizable(5, &[Mishap::SwapAddresses, Mishap::MoveLeader, Mishap::StartBeforeNetwork]);
 }

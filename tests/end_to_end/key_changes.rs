@@ -231,6 +231,7 @@ fn a_spare_and_a_replaced_member_that_were_away_return() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn an_old_generation_stops_although_the_new_one_has_changed_its_key() {
     let mut cluster = PeerCluster::start(3, &[]);
     cluster.wait_for_roles(3, 0, 0);

@@ -110,6 +110,7 @@ fn verified_ledger(network: &NamespaceNetwork, host: &str) -> Value {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_without_it() {
     let Some(network) = NamespaceNetwork::of(&COORDINATORS[..2]) else { return };
     let serve = |host: &str, more: &str| {

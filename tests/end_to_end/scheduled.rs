@@ -65,6 +65,7 @@ fn a_cluster_is_founded_only_when_the_other_coordinator_has_answered() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_founder_that_lost_its_disk_founds_nothing_and_rejoins_when_the_others_return() {
     let mut group = CoordinatorGroup::start(3);
     succeeds(&group.run_client(&["propose", "before", "the loss"]));

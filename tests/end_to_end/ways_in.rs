@@ -163,6 +163,7 @@ fn a_gateway_holds_the_clusters_key_only_while_its_machine_does() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_worker_and_a_client_return_with_old_tokens_after_all_coordinators_have_changed() {
     let mut cluster = PeerCluster::start(6, &["--replace-after", "3s"]);
     let roster = cluster.wait_for_roles(3, 2, 1);

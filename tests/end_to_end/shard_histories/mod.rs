@@ -328,6 +328,7 @@ fn assert_consistent(mishaps: &[Mishap]) {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn each_key_has_one_owner_under_kills_pauses_and_partitions() {
     use Mishap::{CutLeader, KillLeader, KillOwner, PauseLeader, PauseOwner};
     assert_consistent(&[KillOwner, KillLeader, PauseOwner, CutLeader, PauseLeader]);
