@@ -664,5 +664,7 @@ class Page(unittest.TestCase):
         # The report of this job has ten megabytes.
         self.browser.reload()
         self.browser.wait(OVER)
-        sizes = self.browser.run("return performance.getEntriesByType('resource').map((entry) => entry.decodedBodySize)")
-        self.assertLess(sum(sizes), 500_000)
+        loads = self.browser.run("return performance.getEntriesByType('resource').map((entry) => [entry.name, entry.decodedBodySize])")
+        self.assertIn(sum(size for url, size in loads if "/api/v1/jobs/" in url), range(1, 250_000), loads)
+        # The rest is the page itself, and a timeline that grows with the time that the job took.
+        self.assertLess(sum(size for _, size in loads), 2_000_000, loads)
