@@ -184,8 +184,8 @@ pub(crate) enum PointBudget {
 
 // The newest row is complete. Each other row lists how it differs from the next version.
 
-const NINTH: Choices = Choices {
-    version: Version::Ninth,
+const TENTH: Choices = Choices {
+    version: Version::Tenth,
     costs: Costs::Flat,
     charges_for_copies: true,
     takes_work_factor: true,
@@ -225,6 +225,8 @@ const NINTH: Choices = Choices {
     point_budget: PointBudget::Raised,
     compares_lines: true,
 };
+
+const NINTH: Choices = Choices { version: Version::Ninth, ..TENTH };
 
 const EIGHTH: Choices = Choices {
     version: Version::Eighth,
@@ -312,6 +314,7 @@ impl Choices {
             Version::Seventh => &SEVENTH,
             Version::Eighth => &EIGHTH,
             Version::Ninth => &NINTH,
+            Version::Tenth => &TENTH,
         }
     }
 
@@ -324,6 +327,7 @@ impl Choices {
             Dialect::Searches => &SEVENTH,
             Dialect::Analysis => &EIGHTH,
             Dialect::Ninth => &NINTH,
+            Dialect::Tenth => &TENTH,
         }
     }
 

@@ -16,8 +16,10 @@ pub enum Dialect {
     /// Version 8.
     Analysis,
     /// Version 9. Its features have no common subject.
-    #[default]
     Ninth,
+    /// Version 10.
+    #[default]
+    Tenth,
 }
 
 /// A construct or a rule. It holds the first dialect that has it.

@@ -46,6 +46,9 @@ pub enum Version {
     /// says so. Constants also have their names from jobs of digits. Besides expressions, only jobs that
     /// [gain a formula](crate::plan::Plan::with_all_formulas) get this version.
     Ninth,
+    /// Long scans are cut by the work that their request names. The checksum of a comparison between an integer and a
+    /// real bound takes only the integer. Only expressions get this version.
+    Tenth,
 }
 
 /// A version that only a newer release supports.
@@ -55,9 +58,9 @@ pub struct UnknownVersion(u32);
 
 impl Version {
     /// The version of newly submitted expressions.
-    pub const NEWEST: Self = Self::Ninth;
+    pub const NEWEST: Self = Self::Tenth;
     /// The highest version that this release supports, for any kind of job.
-    pub const HIGHEST: Self = Self::Ninth;
+    pub const HIGHEST: Self = Self::Tenth;
 
     #[must_use]
     pub const fn number(self) -> u32 {
@@ -71,6 +74,7 @@ impl Version {
             Self::Seventh => 7,
             Self::Eighth => 8,
             Self::Ninth => 9,
+            Self::Tenth => 10,
         }
     }
 
@@ -101,6 +105,7 @@ impl TryFrom<u32> for Version {
             7 => Ok(Self::Seventh),
             8 => Ok(Self::Eighth),
             9 => Ok(Self::Ninth),
+            10 => Ok(Self::Tenth),
             _ => Err(UnknownVersion(number)),
         }
     }

@@ -99,7 +99,7 @@ class Job:
         # No rule reads the mark of a question. The version before it is written even if it is 1.
         is_marked = len(more) == 2 and isinstance(more[1], bool)
         answers = [version for version in more[:1] if version != 1] if is_marked else more
-        demand(answers in ([], [2], [3], [4], [5], [6], [7], [8], [9]), "the answers are of an unknown version")
+        demand(answers in ([], [2], [3], [4], [5], [6], [7], [8], [9], [10]), "the answers are of an unknown version")
         of_file = None if file is None else derive("expression file", file)
         demand(of_file == digest, "the expression file is another")
         raw = text.encode()

@@ -54,7 +54,9 @@ impl Version {
     /// Returns the grammar in which the texts of this version are parsed.
     #[must_use]
     pub fn dialect(self) -> Dialect {
-        if self >= Self::Ninth {
+        if self >= Self::Tenth {
+            Dialect::Tenth
+        } else if self >= Self::Ninth {
             Dialect::Ninth
         } else if self.has_analysis() {
             Dialect::Analysis
@@ -114,7 +116,8 @@ impl Version {
             Self::Sixth => Some(Self::Sixth),
             Self::Seventh => Some(Self::Seventh),
             Self::Eighth => Some(Self::Eighth),
-            Self::Ninth => None,
+            Self::Ninth => Some(Self::Ninth),
+            Self::Tenth => None,
         }
     }
 

@@ -95,6 +95,7 @@ struct ParsedText {
     in_searches: OnceLock<Option<Scan>>,
     in_analysis: OnceLock<Option<Scan>>,
     in_ninth: OnceLock<Option<Scan>>,
+    in_tenth: OnceLock<Option<Scan>>,
 }
 
 impl ScanText {
@@ -111,6 +112,7 @@ impl ScanText {
             Dialect::Searches => &self.0.in_searches,
             Dialect::Analysis => &self.0.in_analysis,
             Dialect::Ninth => &self.0.in_ninth,
+            Dialect::Tenth => &self.0.in_tenth,
         }
     }
 
@@ -152,6 +154,7 @@ impl From<String> for ScanText {
             in_searches: OnceLock::new(),
             in_analysis: OnceLock::new(),
             in_ninth: OnceLock::new(),
+            in_tenth: OnceLock::new(),
         }))
     }
 }
