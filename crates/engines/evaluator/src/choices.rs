@@ -77,6 +77,8 @@ pub struct Choices {
     pub(crate) lowers_fractions: bool,
     /// A line whose reducer exceeds the budget requests a scan.
     pub(crate) requests_scans: bool,
+    /// A long scan is requested at once, and the units of a request are measured at a sample of its points.
+    pub(crate) measures_scans: bool,
     /// A `count` of 2^14 points may be requested before the budget runs out.
     pub(crate) requests_counts_early: bool,
     /// Running sums are no reason for an early request if the scan would round or limit the result.
@@ -216,6 +218,7 @@ const TENTH: Choices = Choices {
     uses_gate: true,
     lowers_fractions: true,
     requests_scans: true,
+    measures_scans: true,
     requests_counts_early: true,
     keeps_lossy_sums_in_place: true,
     lists_probable_hits: true,
@@ -226,7 +229,7 @@ const TENTH: Choices = Choices {
     compares_lines: true,
 };
 
-const NINTH: Choices = Choices { version: Version::Ninth, ..TENTH };
+const NINTH: Choices = Choices { version: Version::Ninth, measures_scans: false, ..TENTH };
 
 const EIGHTH: Choices = Choices {
     version: Version::Eighth,

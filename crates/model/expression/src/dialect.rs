@@ -70,6 +70,8 @@ impl Feature {
     pub(crate) const REAL_TERMS: Self = Self(Dialect::Ninth);
     /// Kernels compute with fractions.
     pub(crate) const KERNEL_FRACTIONS: Self = Self(Dialect::Ninth);
+    /// A request without a header may be for any statement that a plan could cut from its text.
+    pub(crate) const WHOLE_REQUESTS: Self = Self(Dialect::Tenth);
 }
 
 impl Dialect {
