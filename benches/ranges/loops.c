@@ -132,6 +132,46 @@ static void lander(u64 bound) {
     puts("");
 }
 
+// Writes a byte for each odd number from `first` on, which is 1 if the number is prime. `primes` ends with 0.
+static void sieve_segment(unsigned char *is_prime, u64 first, u64 length, const uint32_t *primes) {
+    memset(is_prime, 1, length);
+    for (const uint32_t *prime = primes; *prime != 0; prime++) {
+        u64 index = (*prime - first % *prime) % *prime;
+        index = (index % 2 == 0 ? index : index + *prime) / 2;
+        for (; index < length; index += *prime)
+            is_prime[index] = 0;
+    }
+}
+
+// Checks Goldbach's conjecture for 2n, from n = 10^12 to 10^12 + bound, with a segmented sieve. Prints the largest of the
+// least primes.
+static void goldbach(u64 bound) {
+    enum { SEGMENT = 1 << 19, MARGIN = 1 << 13, ROOT = 1500000 };
+    static unsigned char is_composite[ROOT], is_prime[SEGMENT + MARGIN];
+    static uint32_t primes[ROOT / 8];
+    size_t count = 0;
+    for (u64 odd = 3; odd < ROOT; odd += 2)
+        if (!is_composite[odd]) {
+            primes[count++] = odd;
+            for (u64 multiple = odd * odd; multiple < ROOT; multiple += 2 * odd)
+                is_composite[multiple] = 1;
+        }
+    const u64 start = 1000000000000, end = start + bound + 1;
+    uint32_t largest = 0;
+    for (u64 low = start; low < end; low += SEGMENT) {
+        u64 first = 2 * (low - MARGIN) + 1;
+        sieve_segment(is_prime, first, SEGMENT + MARGIN, primes);
+        for (u64 n = low; n < low + SEGMENT && n < end; n++) {
+            const uint32_t *prime = primes;
+            while (!is_prime[(2 * n - *prime - first) / 2])
+                if (*++prime > 2 * MARGIN - 1)
+                    exit(1);
+            largest = *prime > largest ? *prime : largest;
+        }
+    }
+    printf("%" PRIu32 "\n", largest);
+}
+
 int main(int count, char **arguments) {
     static const struct {
         const char *name;
@@ -139,7 +179,7 @@ int main(int count, char **arguments) {
     } loops[] = {
         {"polynomial", polynomial}, {"coprime", coprime}, {"wieferich", wieferich},
         {"descent", descent},       {"longest", longest}, {"triples", triples},
-        {"lander", lander},
+        {"lander", lander},         {"goldbach", goldbach},
     };
     for (size_t i = 0; count == 3 && i < sizeof loops / sizeof *loops; i++)
         if (strcmp(arguments[1], loops[i].name) == 0) {

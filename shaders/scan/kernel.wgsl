@@ -101,11 +101,17 @@ fn take_steps(steps: u32) -> bool {
     return steps_taken <= steps_max;
 }
 
+// Defers a point whose loops have spent more than its budget.
+fn spend_units(units: u32) {
+    is_deferred |= u32(units > units_left);
+    units_left -= units;
+}
+
 // Counts a turn of a loop that has no small bound. Returns false if the point is deferred.
 fn take_turn(units: u32) -> bool {
     turns_taken += 1u;
-    is_deferred |= u32(turns_taken > TURNS_MAX) | u32(units > units_left);
-    units_left -= units;
+    is_deferred |= u32(turns_taken > TURNS_MAX);
+    spend_units(units);
     return is_deferred == 0u;
 }
 

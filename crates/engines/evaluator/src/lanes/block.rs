@@ -224,7 +224,13 @@ impl<'a> PointBlock<'a, '_> {
         }
         let lanes = self.lanes..self.lanes + count;
         self.lanes = lanes.end;
-        if run.length >= SIEVED_POINTS_MIN && !self.code.sieved_calls.is_empty() {
+        let may_sieve = if run.length >= SIEVED_POINTS_MIN {
+            self.code.has_windows()
+        } else {
+            // The window of a nearby call also serves the next runs of a single variable.
+            run.outer.is_empty() && self.code.has_nearby_line()
+        };
+        if may_sieve {
             self.runner.sieves.add_part(RunLanes {
                 run,
                 first_point,

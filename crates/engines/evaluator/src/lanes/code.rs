@@ -11,7 +11,7 @@ use job::expressions::Coverage;
 
 use super::divisor::WordDivisor;
 use crate::{
-    routine::{BallOperation, ChecksumKind, EntryPart, RegisterWidth, SievedCall},
+    routine::{BallOperation, ChecksumKind, EntryPart, NearbyCall, RegisterWidth, SievedCall},
     words::FactorList,
 };
 
@@ -172,6 +172,7 @@ pub(super) struct LaneFrame {
 pub(super) enum LaneCall {
     Scalar(ScalarStep),
     Sieved(SievedStep),
+    Nearby(NearbyStep),
     Ball(BallStep),
     /// See [`history`](super::history).
     Mix([Column; 2]),
@@ -205,6 +206,18 @@ pub(super) struct SievedStep {
     pub(super) call: usize,
     /// Receives the lanes that no sieve answers. `scalar` runs for those.
     pub(super) unsieved: Mask,
+    pub(super) scalar: ScalarStep,
+}
+
+/// An operation that reads its results from a table of small primes, or from a window around a line.
+#[derive(Debug)]
+pub(super) struct NearbyStep {
+    /// Its index in [`BlockCode::nearby_calls`].
+    pub(super) call: usize,
+    /// Whether the argument's higher limb only extends its sign.
+    pub(super) has_word_argument: bool,
+    /// Receives the lanes that get no result in this way. `scalar` runs for those.
+    pub(super) unanswered: Mask,
     pub(super) scalar: ScalarStep,
 }
 
@@ -277,7 +290,19 @@ pub(super) struct BlockCode {
     /// Receives the lanes that count towards the totals.
     pub(super) settled: Mask,
     pub(super) sieved_calls: Vec<SievedCall>,
+    pub(super) nearby_calls: Vec<NearbyCall>,
     pub(super) gate: Option<LaneGate>,
+}
+
+impl BlockCode {
+    pub(super) fn has_nearby_line(&self) -> bool {
+        self.nearby_calls.iter().any(|call| call.line.is_some())
+    }
+
+    /// Returns whether a call may read a window of a sieve.
+    pub(super) fn has_windows(&self) -> bool {
+        !self.sieved_calls.is_empty() || self.has_nearby_line()
+    }
 }
 
 /// A gate that a sieve can answer.

@@ -97,8 +97,14 @@ impl LaneCode {
     /// Returns the run lengths that suit the sieves: shorter runs are slow, and longer ones gain nothing. Returns `None`
     /// if the routine has no sieve.
     pub(crate) fn sieved_points(&self) -> Option<RangeInclusive<u32>> {
-        let code = self.code.as_ref().filter(|code| !code.sieved_calls.is_empty())?;
-        Some(if code.gate.is_some() { 1 << 22..=1 << 23 } else { 1 << 16..=1 << 20 })
+        let code = self.code.as_ref().filter(|code| code.has_windows())?;
+        Some(if code.gate.is_some() {
+            1 << 22..=1 << 23
+        } else if code.sieved_calls.is_empty() {
+            1 << 14..=1 << 20
+        } else {
+            1 << 16..=1 << 20
+        })
     }
 
     /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^24 points together, all

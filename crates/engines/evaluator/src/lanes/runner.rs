@@ -92,6 +92,11 @@ impl<'a> FrameRunner<'a> {
                     let mask = self.sieves.answer(step, selected);
                     ScalarLanes { mask, ..selected }.run(&step.scalar, &mut self.packed);
                 }
+                LaneCall::Nearby(step) => {
+                    if let Some(mask) = self.sieves.answer_nearby(step, selected) {
+                        ScalarLanes { mask, ..selected }.run(&step.scalar, &mut self.packed);
+                    }
+                }
                 LaneCall::Ball(step) => self.instructions.run_balls(step, selected),
                 LaneCall::Mix(limbs) => self.mixed.absorb(*limbs, selected),
                 LaneCall::Loop(inner) => self.run_loop(inner, selected)?,

@@ -30,7 +30,7 @@ pub struct Routine {
     /// Never [`Goal::Product`].
     pub goal: Goal,
     pub checksum: ChecksumKind,
-    /// An engine must defer a point before the `turn_units` of all its turns exceed this.
+    /// An engine must defer a point before the `turn_units` of all its turns, with what it spends, exceed this.
     pub loop_units_max: u64,
     pub gate: Option<RoutineGate>,
     /// Whether the terms of its `min` or `max` are balls.
@@ -87,6 +87,9 @@ pub enum Instruction {
         body: Vec<Instruction>,
         turn_units: u64,
     },
+    /// Counts further units, for the turns that the loop before it has left out. The operand is a natural number below
+    /// 2^63.
+    Spend(Operand),
     /// Absorbs a value into the point's checksum. Never stands in a loop.
     Observe(Operand),
     /// Adds an event to the point's coverage. Never stands in a loop.

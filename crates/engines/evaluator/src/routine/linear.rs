@@ -89,6 +89,44 @@ impl Progression {
 }
 
 impl LinearArgument {
+    /// Returns the argument that each variable of `routine` is.
+    pub(super) fn of_variables(routine: &Routine) -> HashMap<Register, Self> {
+        let variable = |index: usize| {
+            let is_last = index + 1 == routine.variables;
+            Self { steps: vec![if is_last { ArgumentStep::Last } else { ArgumentStep::Outer(index) }] }
+        };
+        (0..).map(Register).zip((0..routine.variables).map(variable)).collect()
+    }
+
+    /// `linear` has the registers that are linear.
+    pub(super) fn of_operand(operand: &Operand, linear: &HashMap<Register, Self>) -> Option<Self> {
+        match operand {
+            Operand::Register(register) => linear.get(register).cloned(),
+            Operand::Constant(value) => Some(Self { steps: vec![ArgumentStep::Constant(value.to_i128()?)] }),
+        }
+    }
+
+    /// Returns the result of an operation, if it is linear too. It has no values on a run at which it leaves `bounds`.
+    pub(super) fn computed(
+        operation: Operation,
+        operands: Vec<Self>,
+        bounds: RangeInclusive<i128>,
+    ) -> Option<Self> {
+        use BinaryOperator as B;
+        let varying_max = match operation {
+            Operation::Binary(B::Add | B::Subtract) => 2,
+            Operation::Narrow | Operation::Negate | Operation::Binary(B::Multiply) => 1,
+            Operation::Binary(_) | Operation::Call(_) => 0,
+            _ => return None,
+        };
+        if operands.iter().filter(|operand| operand.varies()).count() > varying_max {
+            return None;
+        }
+        let last = ArgumentStep::Compute { operation, operands: operands.len(), bounds };
+        let steps: Vec<_> = operands.into_iter().flat_map(|operand| operand.steps).chain([last]).collect();
+        (steps.len() <= STEPS_MAX).then_some(Self { steps })
+    }
+
     /// Returns the argument's values at the points of `run`. Returns `None` unless they surely fit 128 bits, and the
     /// routine surely defers no point while it computes them.
     #[must_use]
@@ -138,12 +176,8 @@ impl Routine {
     /// Returns the calls that a sieve can answer, in the order of the code. An engine may ignore them.
     #[must_use]
     pub fn sieved_calls(&self) -> Vec<SievedCall> {
-        let mut search = CallSearch { routine: self, linear: HashMap::new(), calls: Vec::new() };
-        for (register, index) in (0..).map(Register).zip(0..self.variables) {
-            let step =
-                if index + 1 == self.variables { ArgumentStep::Last } else { ArgumentStep::Outer(index) };
-            search.linear.insert(register, LinearArgument { steps: vec![step] });
-        }
+        let linear = LinearArgument::of_variables(self);
+        let mut search = CallSearch { routine: self, linear, calls: Vec::new() };
         search.visit(&self.code);
         search.calls
     }
@@ -183,12 +217,7 @@ impl CallSearch<'_> {
     }
 
     fn operand(&self, operand: &Operand) -> Option<LinearArgument> {
-        match operand {
-            Operand::Register(register) => self.linear.get(register).cloned(),
-            Operand::Constant(value) => {
-                Some(LinearArgument { steps: vec![ArgumentStep::Constant(value.to_i128()?)] })
-            }
-        }
+        LinearArgument::of_operand(operand, &self.linear)
     }
 
     fn sieved(&self, target: Register, operation: Operation, operands: &[Operand]) -> Option<SievedCall> {
@@ -203,21 +232,9 @@ impl CallSearch<'_> {
     }
 
     fn result(&self, target: Register, operation: Operation, operands: &[Operand]) -> Option<LinearArgument> {
-        use BinaryOperator as B;
-        let varying_max = match operation {
-            Operation::Binary(B::Add | B::Subtract) => 2,
-            Operation::Narrow | Operation::Negate | Operation::Binary(B::Multiply) => 1,
-            Operation::Binary(_) | Operation::Call(_) => 0,
-            _ => return None,
-        };
-        let operands: Vec<_> = operands.iter().map(|operand| self.operand(operand)).collect::<Option<_>>()?;
-        if operands.iter().filter(|operand| operand.varies()).count() > varying_max {
-            return None;
-        }
+        let operands = operands.iter().map(|operand| self.operand(operand)).collect::<Option<_>>()?;
         let bounds = &self.routine.registers[target.0 as usize];
         let bounds = bounds.min.to_i128().unwrap_or(i128::MIN)..=bounds.max.to_i128().unwrap_or(i128::MAX);
-        let last = ArgumentStep::Compute { operation, operands: operands.len(), bounds };
-        let steps: Vec<_> = operands.into_iter().flat_map(|operand| operand.steps).chain([last]).collect();
-        (steps.len() <= STEPS_MAX).then_some(LinearArgument { steps })
+        LinearArgument::computed(operation, operands, bounds)
     }
 }

@@ -13,6 +13,7 @@ mod kinds;
 mod loops;
 mod number;
 mod powers;
+mod prime_steps;
 mod reals;
 mod recurrence;
 mod remainder;

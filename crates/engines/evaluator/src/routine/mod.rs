@@ -13,6 +13,7 @@ mod code;
 mod inference;
 mod linear;
 mod lowering;
+mod nearby;
 mod points;
 mod polynomial;
 
@@ -23,6 +24,7 @@ pub use self::{
         Routine, RoutineGate,
     },
     linear::{LinearArgument, Progression, SievedCall},
+    nearby::{NearbyCall, NearbyLine},
     points::{PointRun, PointTotals},
 };
 pub(crate) use self::{

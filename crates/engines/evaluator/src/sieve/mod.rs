@@ -10,6 +10,7 @@ mod counts;
 mod factors;
 mod instructions;
 mod layer;
+mod next_primes;
 mod primes;
 mod products;
 mod store;
@@ -22,6 +23,7 @@ pub(crate) use self::{
     factors::{FactorValues, FactorWindow},
     instructions::with_newer_instructions,
     layer::FarLayer,
+    next_primes::NEXT_PRIMES,
     primes::PrimeWindow,
     products::Multiplicative,
     store::{CallRecord, SieveStore},

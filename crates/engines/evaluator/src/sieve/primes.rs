@@ -47,6 +47,18 @@ impl PrimeWindow {
         Self { terms, is_complete, words }
     }
 
+    /// Tests the terms whose bits are set, and clears the bits of the composite ones.
+    pub(crate) fn completed(mut self) -> Self {
+        let indices: Vec<usize> = self.ascending(0..self.terms.length).collect();
+        let values: Vec<u64> = indices.iter().map(|index| self.terms.at(*index)).collect();
+        let mut are_prime = vec![false; values.len()];
+        words::is_prime_each(&values, &mut are_prime);
+        for (index, is_prime) in indices.into_iter().zip(are_prime) {
+            self.words[index / WORD_BITS] &= !(u64::from(!is_prime) << (index % WORD_BITS));
+        }
+        Self { is_complete: true, ..self }
+    }
+
     /// Returns the bits. Those beyond the last term mean nothing.
     pub(crate) fn words(&self) -> &[u64] {
         &self.words

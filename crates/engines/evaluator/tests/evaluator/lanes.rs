@@ -117,6 +117,10 @@ impl PlainInterpreter<'_> {
                     (self.units <= self.routine.loop_units_max).then_some(())?;
                     self.run(body)?;
                 },
+                Instruction::Spend(units) => {
+                    self.units = self.units.checked_add(self.value(units).to_u64()?)?;
+                    (self.units <= self.routine.loop_units_max).then_some(())?;
+                }
                 Instruction::Observe(operand) => self.checksum.absorb(self.value(operand).to_u128_wrapping()),
                 Instruction::Cover(event) => self.coverage |= *event,
                 Instruction::Yield(operand) => self.body = Some(self.value(operand)),

@@ -5,8 +5,8 @@
 use std::{cell::RefCell, collections::HashMap, rc::Rc};
 
 use crate::lanes::code::{
-    Column, GROUP_LANES, LaneCall, LaneFrame, LaneKernel, LaneStep, Mask, MaskTest, MemoryLayout, SievedStep,
-    WordInterval,
+    Column, GROUP_LANES, LaneCall, LaneFrame, LaneKernel, LaneStep, Mask, MaskTest, MemoryLayout, NearbyStep,
+    SievedStep, WordInterval,
 };
 
 const SKIPPED_STEPS_MIN: usize = 5;
@@ -277,6 +277,15 @@ impl<'a> StepEmitter<'a> {
         };
         let unsieved = self.lasting_mask();
         self.frame.calls.push(LaneCall::Sieved(SievedStep { call, unsieved, scalar }));
+    }
+
+    /// Turns the last scalar step into one that first asks a table or a window. `call` is the index of the nearby call.
+    pub(super) fn look_up_last_call(&mut self, call: usize, has_word_argument: bool) {
+        let Some(LaneCall::Scalar(scalar)) = self.frame.calls.pop() else {
+            unreachable!("a function of primes has no vector form")
+        };
+        let unanswered = self.lasting_mask();
+        self.frame.calls.push(LaneCall::Nearby(NearbyStep { call, has_word_argument, unanswered, scalar }));
     }
 
     pub(super) fn call(&mut self, call: LaneCall) -> &mut LaneStep {

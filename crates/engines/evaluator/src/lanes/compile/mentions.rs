@@ -29,7 +29,7 @@ pub(super) struct RegisterMentions {
     registers: Vec<RegisterUse>,
     /// For the instruction at each position, the position of its last nested instruction, or its own if it has none.
     ends: Vec<usize>,
-    /// The position of the last loop.
+    /// The position of the last loop, or of a later `Spend`.
     pub(super) last_loop: Option<usize>,
 }
 
@@ -83,6 +83,10 @@ impl RegisterMentions {
                     self.advance();
                     self.mention(*condition, false);
                     self.visit(body);
+                }
+                Instruction::Spend(units) => {
+                    self.last_loop = Some(position);
+                    self.read(units);
                 }
                 Instruction::Observe(operand) | Instruction::Yield(operand) => self.read(operand),
                 Instruction::Cover(_) => {}

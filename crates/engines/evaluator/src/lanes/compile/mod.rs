@@ -8,7 +8,7 @@ mod operations;
 
 use std::{cell::RefCell, collections::HashMap, ops::RangeInclusive};
 
-use expression::Goal;
+use expression::{Function, Goal};
 use job::expressions::Coverage;
 
 use self::{
@@ -18,10 +18,11 @@ use self::{
 };
 use super::code::{
     BlockCode, Column, LaneCall, LaneGate, LaneKernel, LaneLoop, LaneStep, LoopColumn, MASK_WORD_LANES, Mask,
-    MaskTest,
+    MaskTest, WordInterval,
 };
 use crate::routine::{
-    ChecksumKind, Instruction, Operand, Operation, Register, RegisterWidth, Routine, STATE_START, SievedCall,
+    ChecksumKind, Instruction, NearbyCall, Operand, Operation, Register, RegisterWidth, Routine, STATE_START,
+    SievedCall,
 };
 
 /// The number of lanes in a frame that does the bulk of the work. Its busiest columns then fit the first-level cache.
@@ -73,9 +74,13 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         covered: Vec::new(),
     };
     let sieved_calls = routine.sieved_calls();
+    let mut nearby_calls = routine.nearby_calls();
+    // The other functions of small numbers read a table anyway.
+    nearby_calls.retain(|call| call.line.is_some() || call.operation == Operation::Call(Function::NextPrime));
     let mut compiler = FrameCompiler {
         routine,
         sieved_calls: &sieved_calls,
+        nearby_calls: &nearby_calls,
         mentions,
         emitter,
         values,
@@ -106,11 +111,17 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
             Some(LaneGate { call, coverage: gate.coverage })
         }),
         sieved_calls,
+        nearby_calls,
     }
 }
 
 fn columns(limbs: &[HeldColumn]) -> Vec<Column> {
     limbs.iter().map(|limb| limb.column).collect()
+}
+
+/// A budget this large is never reached, and the sum of two such numbers cannot wrap.
+fn clamped(units: u64) -> i64 {
+    units.min(1 << 61).cast_signed()
 }
 
 /// See the fields of [`BlockCode`].
@@ -126,6 +137,7 @@ struct BlockResults {
 struct FrameCompiler<'a> {
     routine: &'a Routine,
     sieved_calls: &'a [SievedCall],
+    nearby_calls: &'a [NearbyCall],
     mentions: &'a RegisterMentions,
     emitter: StepEmitter<'a>,
     /// The live registers. The target of an `Assign` has all limbs of its width, and shares no column.
@@ -159,6 +171,7 @@ impl FrameCompiler<'_> {
                 Instruction::Loop { test, condition, body, turn_units } => {
                     self.repeat(test, *condition, body, *turn_units);
                 }
+                Instruction::Spend(units) => self.spend(units),
                 Instruction::Observe(operand) => self.observe(operand),
                 Instruction::Cover(event) => self.cover(*event),
                 Instruction::Yield(operand) => self.yield_body(operand),
@@ -201,6 +214,7 @@ impl FrameCompiler<'_> {
         result: ResultShape<'_>,
     ) {
         let here = self.position..=self.position;
+        let has_word_argument = limb_count(&self.routine.bounds(&operands[0])) == 1;
         let operands = operands.iter().map(|operand| self.value(operand)).collect();
         self.release(&here);
         let mut value = self.emitter.operate(operation, operands, result);
@@ -209,6 +223,9 @@ impl FrameCompiler<'_> {
             && let Some(call) = self.sieved_calls.iter().position(|call| call.target == target)
         {
             self.emitter.sieve_last_call(call);
+        }
+        if let Some(call) = self.nearby_calls.iter().position(|call| call.target == target) {
+            self.emitter.look_up_last_call(call, has_word_argument);
         }
         // The result must share no limb with an operand that may be assigned later.
         if let LaneValue::Number(number) = &mut value
@@ -282,6 +299,7 @@ impl FrameCompiler<'_> {
         let mut inner = FrameCompiler {
             routine: self.routine,
             sieved_calls: &[],
+            nearby_calls: self.nearby_calls,
             mentions: self.mentions,
             emitter,
             values: HashMap::new(),
@@ -318,8 +336,6 @@ impl FrameCompiler<'_> {
         inner.position += 1;
         let condition = inner.take(&Operand::Register(condition));
         let condition = inner.emitter.boolean(condition);
-        // A budget this large is never reached, and the sum cannot wrap.
-        let clamped = |units: u64| units.min(1 << 61).cast_signed();
         let units_max = clamped(self.routine.loop_units_max);
         let turn = LaneKernel::Turn { condition: condition.test, units: clamped(turn_units), units_max };
         inner.emitter.push(turn).target = inner.units.column;
@@ -340,6 +356,15 @@ impl FrameCompiler<'_> {
             frame: inner.emitter.frame,
         }));
         self.release(&span);
+    }
+
+    fn spend(&mut self, units: &Operand) {
+        let units = self.take(units);
+        let units = self.emitter.number(units).limbs.swap_remove(0);
+        let budget = WordInterval { min: 0, max: clamped(self.routine.loop_units_max) };
+        self.emitter.flag_outside(&units, budget);
+        self.emitter.write(LaneKernel::AddMasked, &self.units, &self.units, &units);
+        self.emitter.flag_outside(&self.units, budget);
     }
 
     /// Returns the registers that a loop shares with the code around it, and whether it assigns each.

@@ -4,12 +4,15 @@
 //! For large arguments it even serves the next tasks.
 //!
 //! All primality tests share their windows. The lanes that no window answers run one by one.
+//!
+//! `nearby` has the windows for arguments that only stay near a line.
 #![expect(
     clippy::cast_possible_truncation,
     reason = "an index lies within a window, and an offset within a run"
 )]
 
 mod gate;
+mod nearby;
 mod outlook;
 mod span;
 mod windows;
@@ -23,6 +26,7 @@ pub(super) use self::{
     windows::WindowSource,
 };
 use self::{
+    nearby::NearbyWindow,
     outlook::CallPlace,
     span::{ArgumentSpan, PRIME_ARGUMENTS},
     windows::{Demand, PrimeRequest},
@@ -32,7 +36,7 @@ use super::{
     scalar::ScalarLanes,
 };
 use crate::{
-    routine::{Operation, PointRun, Progression, SievedCall},
+    routine::{NearbyCall, Operation, PointRun, Progression, SievedCall},
     sieve::{
         FactorCount, FactorValues, FactorWindow, Multiplicative, PrimeWindow, Terms, with_newer_instructions,
     },
@@ -66,6 +70,8 @@ pub(super) struct BlockSieves<'a> {
     /// The latest window of the gate, followed by the latest window of each call.
     prime_windows: Vec<Option<Arc<PrimeWindow>>>,
     factor_windows: Vec<Option<Arc<FactorWindow>>>,
+    nearby_calls: &'a [NearbyCall],
+    nearby_windows: Vec<NearbyWindow>,
     /// The lanes of each run that is long enough to sieve.
     pub(super) parts: Vec<RunLanes<'a>>,
     /// Behind a gate, the index of each lane's point. Otherwise empty.
@@ -132,6 +138,8 @@ impl<'a> BlockSieves<'a> {
             gate: code.gate.as_ref().map(|gate| gate.call),
             prime_windows: (0..=calls.len()).map(|_| None).collect(),
             factor_windows: calls.iter().map(|_| None).collect(),
+            nearby_calls: &code.nearby_calls,
+            nearby_windows: code.nearby_calls.iter().map(|_| NearbyWindow::default()).collect(),
             parts: Vec::new(),
             points: Vec::new(),
         }
@@ -177,7 +185,7 @@ impl<'a> BlockSieves<'a> {
         let Some(question) = question.filter(|_| !self.parts.is_empty()) else { return mask };
         memory.subtract(step.unsieved, mask, deferred, lanes);
         let parts = std::mem::take(&mut self.parts);
-        for part in &parts {
+        for part in parts.iter().filter(|part| part.run.length >= SIEVED_POINTS_MIN) {
             let asked = memory.count_within(step.unsieved, part.lanes.clone());
             let Some(argument) = call.argument.on_run(part.run).filter(|_| asked > 0) else { continue };
             let results = &memory.words(step.scalar.target[0], lanes)[part.lanes.clone()];

@@ -22,6 +22,8 @@ const FAR_FACTORED_TERMS_MAX: u64 = 1 << 20;
 const WINDOW_NS: u64 = 2000;
 /// The mean time of a test of primality beyond the table, at consecutive numbers.
 const TEST_NS: u64 = 32;
+/// The mean time for a term of a window that is sieved by small primes, and whose survivors are tested.
+const TESTED_TERM_NS: u64 = 40;
 /// Windows share a layer if each would need longer than this to find the first multiples of its sieving primes.
 const UNLAYERED_NS_MAX: u64 = 3_000_000;
 const LAYER_TERMS_MIN: u64 = 16 * PRIME_TERMS_MAX;
@@ -60,6 +62,11 @@ fn prime_ns(step: u64) -> u64 {
 fn start_ns(terms: Terms) -> u64 {
     let root = terms.last().isqrt();
     prime_count(root) * prime_ns(terms.step) + root.saturating_sub(BasePrimes::MAX) / 3
+}
+
+/// Returns the time for `tests` primality tests among `terms`, without a window.
+fn direct_ns(terms: Terms, tests: u64) -> u64 {
+    tests.saturating_mul(if terms.last() < SIEVE_END { 3 } else { TEST_NS })
 }
 
 /// Provides the windows of one routine. A cancelled task may get none.
@@ -143,8 +150,7 @@ impl WindowSource<'_> {
     /// Sieves without a layer, and only as deep as is quicker than `tests` primality tests.
     fn plain_primes(self, terms: Terms, tests: u64) -> Option<PrimeWindow> {
         let root = terms.last().isqrt();
-        let direct_ns = tests * if terms.last() < SIEVE_END { 3 } else { TEST_NS };
-        let spare_ns = direct_ns.checked_sub(WINDOW_NS + terms.length as u64)?;
+        let spare_ns = direct_ns(terms, tests).checked_sub(WINDOW_NS + terms.length as u64)?;
         let is_complete = root <= BasePrimes::MAX && start_ns(terms) <= spare_ns;
         // A partial sieve must still test the primes, which take most of the time. So it gets a small share of that time.
         let limit = if is_complete {
@@ -154,6 +160,21 @@ impl WindowSource<'_> {
         };
         (is_complete || limit >= 1 << 10)
             .then(|| self.store.base.with(limit, |primes| PrimeWindow::new(terms, primes, is_complete)))
+    }
+
+    /// Returns a complete window, if making it is quicker than `tests` primality tests. Far out, or in a short window,
+    /// it is quicker to test the survivors of a shallow sieve than to sieve up to the square root.
+    pub(super) fn complete_primes(self, terms: Terms, tests: u64) -> Option<PrimeWindow> {
+        let root = terms.last().isqrt();
+        let length = terms.length as u64;
+        let sieving_ns = if root <= BasePrimes::MAX { start_ns(terms) + length } else { u64::MAX };
+        let testing_ns = length * TESTED_TERM_NS;
+        if direct_ns(terms, tests) < WINDOW_NS + sieving_ns.min(testing_ns) {
+            return None;
+        }
+        let sieve =
+            |limit| self.store.base.with(limit, |primes| PrimeWindow::new(terms, primes, limit == root));
+        Some(if sieving_ns <= testing_ns { sieve(root) } else { sieve(root.min(length)).completed() })
     }
 
     /// Returns the layer that contains a window. Makes the layer if it is missing and would pay off.

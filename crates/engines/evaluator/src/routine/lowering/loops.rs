@@ -9,7 +9,7 @@ use expression::{
 use job::expressions::{Coverage, HeaderCoverage};
 use rug::Integer;
 
-use super::{Lowering, number::Number, totals::Total, values::CountedValues};
+use super::{Lowering, number::Number, prime_steps::RangeTurn, totals::Total, values::CountedValues};
 use crate::{
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
@@ -42,9 +42,18 @@ struct LoweredReducer<'e> {
     total: Option<Total>,
 }
 
+impl LoweredReducer<'_> {
+    /// Returns the register that ends the loops early, with the value that it has until then.
+    fn open_state(&self) -> Option<(Register, bool)> {
+        let open_state =
+            if self.reducer == Reducer::First { (self.has_term, false) } else { (self.state, true) };
+        self.reducer.stops_early().then_some(open_state)
+    }
+}
+
 impl Lowering<'_> {
     /// Returns a bound on the turns of a point that stays within its budget.
-    fn turns_max(&self) -> Integer {
+    pub(super) fn turns_max(&self) -> Integer {
         Integer::from(self.point_units / TURN_UNITS) + 1
     }
 
@@ -58,10 +67,31 @@ impl Lowering<'_> {
         Bounded::register(counter, IntegerBounds::new(0, self.turns_max()), false)
     }
 
-    fn count_turn(&mut self, counter: Option<Register>) -> Option<()> {
+    fn count_turns(&mut self, counter: Option<Register>, count: &Bounded) -> Option<()> {
         let Some(counter) = counter else { return Some(()) };
         let turns = self.counter_value(counter);
-        self.accumulate(BinaryOperator::Add, counter, &Bounded::constant(1), &turns.bounds, false).map(drop)
+        self.accumulate(BinaryOperator::Add, counter, count, &turns.bounds, false).map(drop)
+    }
+
+    /// Returns whether a reducer is still undecided. `open_state` is [`LoweredReducer::open_state`].
+    pub(super) fn is_open(&mut self, open_state: Option<(Register, bool)>) -> Option<Bounded> {
+        let Some((register, open_value)) = open_state else { return Some(Bounded::constant(true)) };
+        let state = Bounded::register(register, IntegerBounds::boolean(), false);
+        if open_value { Some(state) } else { self.builder.not(&state) }
+    }
+
+    /// Returns the condition of a loop that goes on while it has a value, and its reducer is undecided.
+    pub(super) fn while_open(
+        &mut self,
+        has_value: &Bounded,
+        open_state: Option<(Register, bool)>,
+    ) -> Option<Register> {
+        if open_state.is_none() {
+            return self.builder.condition(has_value);
+        }
+        let is_open = self.is_open(open_state)?;
+        let goes_on = self.builder.binary(BinaryOperator::Multiply, has_value, &is_open)?;
+        self.builder.condition(&goes_on)
     }
 
     /// Appends `state = state operator operand`, where every state is within `bounds`. Returns the new state.
@@ -151,7 +181,6 @@ impl Lowering<'_> {
     ) -> Option<()> {
         let header = lowered.header;
         let Some((variable, inner)) = variables.split_first() else {
-            self.count_turn(lowered.turns)?;
             if header.variables.iter().any(|variable| variable.guard.is_some()) {
                 // Exact arithmetic joins the guards with the filter.
                 self.count_units(2 * STEP_UNITS);
@@ -203,34 +232,47 @@ impl Lowering<'_> {
         // The register also holds the value that ends the loop.
         let held = first.bounds.hull(&values.sum(&IntegerBounds::boolean()));
         let register = self.builder.new_register(held.clone());
-        self.builder.assign(register, first)?;
-        self.builder.open();
-        let mut goes_on =
-            self.builder.compare(comparison, &Bounded::register(register, held, is_guessed), end)?;
-        if lowered.reducer.stops_early() {
-            let is_open = if lowered.reducer == Reducer::First {
-                self.builder.not(&Bounded::register(lowered.has_term, IntegerBounds::boolean(), false))?
-            } else {
-                Bounded::register(lowered.state, IntegerBounds::boolean(), false)
-            };
-            goes_on = self.builder.binary(BinaryOperator::Multiply, &goes_on, &is_open)?;
-        }
-        let condition = self.builder.condition(&goes_on)?;
-        let test = self.builder.close();
-
-        let outer_units = std::mem::replace(&mut self.units, TURN_UNITS);
         let counter = Bounded::register(register, values, is_guessed);
+        let outer_units = std::mem::replace(&mut self.units, TURN_UNITS);
         self.builder.open();
         let value = self.value_at(&source, &counter)?;
         self.slots.push(Some(value));
         self.range_loop(lowered, inner, &points)?;
         self.slots.pop();
+        let code = self.builder.close();
+        let turn_units = std::mem::replace(&mut self.units, outer_units);
+        // Only the points of the innermost variable are turns of the reducer.
+        let turns = lowered.turns.filter(|_| inner.is_empty());
+
+        let totals = lowered.total.iter().flat_map(|total| &total.starts);
+        let turn = RangeTurn {
+            values: &source,
+            counter: register,
+            code: &code,
+            units: turn_units,
+            open_state: lowered.open_state(),
+            is_lasting: &|other| other < register || totals.clone().any(|(total, _)| *total == other),
+        };
+        if let Some(code) = self.turn_at_primes(&turn) {
+            let begun = self.prime_loop(&turn, code)?;
+            return self.count_turns(turns, &begun);
+        }
+
+        self.builder.assign(register, first)?;
+        self.builder.open();
+        let has_value =
+            self.builder.compare(comparison, &Bounded::register(register, held, is_guessed), end)?;
+        let condition = self.while_open(&has_value, lowered.open_state())?;
+        let test = self.builder.close();
+
+        self.builder.open();
+        self.count_turns(turns, &Bounded::constant(1))?;
+        self.builder.extend(code);
         self.advance_values(&source)?;
         let next = self.builder.binary(BinaryOperator::Add, &counter, &Bounded::constant(1))?;
         self.builder.assign(register, &next)?;
         let body = self.builder.close();
         self.builder.set_bounds(register, first.bounds.hull(&next.bounds));
-        let turn_units = std::mem::replace(&mut self.units, outer_units);
         self.builder.push(Instruction::Loop { test, condition, body, turn_units });
         Some(())
     }
@@ -351,7 +393,7 @@ impl Lowering<'_> {
         self.is_in_iteration = was_in_iteration;
         let next = self.builder.narrow(&next, assumed.width())?;
         self.builder.assign(iteration.state, &next)?;
-        self.count_turn(iteration.turns)?;
+        self.count_turns(iteration.turns, &Bounded::constant(1))?;
         let body = self.builder.close();
 
         self.slots.pop();

@@ -23,6 +23,13 @@ pub(super) struct CountedValues {
     kind: ValuesKind,
 }
 
+impl CountedValues {
+    /// Returns whether the values are those of the counter itself.
+    pub(super) fn is_range(&self) -> bool {
+        matches!(self.kind, ValuesKind::Counter)
+    }
+}
+
 enum ValuesKind {
     Counter,
     /// The counter is an index.

@@ -263,6 +263,13 @@ impl RoutineTranslator<'_> {
                     self.function = function;
                 }
             }
+            // The code behind a paused loop would spend units for values that mean nothing.
+            Instruction::Spend(_) if self.function == PointFunction::Slice => return None,
+            Instruction::Spend(units) => {
+                let units = self.operand(units);
+                let units = self.writer.require(&units, &unsigned(u32::BITS));
+                self.writer.statement(format!("spend_units({});", units.limbs[0]));
+            }
             Instruction::Observe(operand) => {
                 let value = self.operand(operand);
                 self.absorb(&value);
