@@ -9,7 +9,7 @@
 use expression::{BinaryOperator, Function, Goal};
 use job::expressions::Coverage;
 
-use super::divisor::WordDivisor;
+use super::{candidates::CandidateMask, divisor::WordDivisor};
 use crate::{
     routine::{BallOperation, ChecksumKind, EntryPart, NearbyCall, RegisterWidth, SievedCall},
     words::FactorList,
@@ -216,6 +216,8 @@ pub(super) struct NearbyStep {
     pub(super) call: usize,
     /// Whether the argument's higher limb only extends its sign.
     pub(super) has_word_argument: bool,
+    /// `Some` for the next candidate of a loop.
+    pub(super) candidates: Option<CandidateMask>,
     /// Receives the lanes that get no result in this way. `scalar` runs for those.
     pub(super) unanswered: Mask,
     pub(super) scalar: ScalarStep,
@@ -227,6 +229,7 @@ pub(super) enum ScalarOperation {
     /// `/`, `//` or `%` by a positive constant.
     ByConstant(BinaryOperator, WordDivisor),
     IsPrime,
+    NextCandidate,
     IsSquare,
     IsPower,
     FibonacciModulo,

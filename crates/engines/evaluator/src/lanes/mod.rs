@@ -12,6 +12,7 @@
 
 mod balls;
 mod block;
+mod candidates;
 mod code;
 mod compile;
 mod contenders;

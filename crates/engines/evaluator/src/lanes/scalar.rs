@@ -79,6 +79,9 @@ impl ScalarLanes<'_> {
                     store(*lane, (*modulus != 0).then_some(i128::from(*power)));
                 }
             }
+            ScalarOperation::NextCandidate => {
+                self.map(step, |[latest]| words::call(Function::NextPrime, &[latest]));
+            }
             ScalarOperation::Recall { .. } => unreachable!("the runner reads tables"),
             ScalarOperation::IsSquare => self.map(step, |[value]| Some(i128::from(words::is_square(value)))),
             ScalarOperation::IsPower => self.test_powers(step),

@@ -15,6 +15,9 @@ pub const FACTORIAL_ARGUMENT_MAX: u32 = 1 << 16;
 /// A routine defers a number with more divisors.
 pub(crate) const LISTED_VALUES_MAX: u32 = 256;
 
+/// A [candidate](Operation::NextCandidate) is at most this, unless it is the very next prime.
+pub(crate) const CANDIDATE_MAX: u32 = 1 << 15;
+
 /// The maximum size of an exact running sum that is passed to a routine as a ball.
 pub const INPUT_BITS_MAX: u64 = 1 << 17;
 
@@ -111,6 +114,12 @@ pub enum Operation {
     Not,
     /// Defers at least where [`crate::words::is_prime`] returns `None`. Its operand fits 128 bits.
     IsPrime,
+    /// A prime above the first operand, which is a positive word. An engine may give the very next prime. It may also pass
+    /// over each prime p for which it knows `base + factor*p` to be a composite word. The base is the second operand, and
+    /// fits 128 bits.
+    NextCandidate {
+        factor: i8,
+    },
     /// Its operand fits 128 bits.
     IsSquare,
     /// `is_power(n, k)`. Its operands fit 128 bits.

@@ -9,6 +9,7 @@ mod coverage;
 mod fractions;
 mod gate;
 mod history;
+mod idle_turn;
 mod kinds;
 mod loops;
 mod number;

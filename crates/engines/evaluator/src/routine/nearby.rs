@@ -17,7 +17,8 @@ use super::{
 /// A number of at most this many bits is small.
 const SMALL_BITS: u32 = 12;
 
-/// An `IsPrime`, or a `Call` of `next_prime` or `previous_prime`, that is no [sieved call](super::SievedCall).
+/// An `IsPrime`, a `NextCandidate`, or a `Call` of `next_prime` or `previous_prime`. It is no
+/// [sieved call](super::SievedCall).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NearbyCall {
     pub target: Register,
@@ -122,7 +123,9 @@ impl<'r> PlaceSearch<'r> {
     }
 
     fn note_call(&mut self, target: Register, operation: Operation, operands: &[Operand], is_in_loop: bool) {
-        if (operation == Operation::IsPrime || is_neighbour(operation))
+        if let Operation::NextCandidate { .. } = operation {
+            self.calls.push(NearbyCall { target, operation, line: None, is_in_loop });
+        } else if (operation == Operation::IsPrime || is_neighbour(operation))
             && let Some(place) = self.place(&operands[0])
         {
             let line = if let Place::Near(line) = place { Some(line) } else { None };
@@ -136,7 +139,9 @@ impl<'r> PlaceSearch<'r> {
             exact.and_then(|exact| LinearArgument::computed(operation, exact, i128::MIN..=i128::MAX));
         if let Some(linear) = linear {
             self.linear.insert(target, linear);
-        } else if self.is_small(&Operand::Register(target)) {
+        } else if matches!(operation, Operation::NextCandidate { .. })
+            || self.is_small(&Operand::Register(target))
+        {
             self.places.insert(target, Place::Small);
         } else if let Some(place) = self.result_place(operation, operands) {
             self.places.insert(target, place);

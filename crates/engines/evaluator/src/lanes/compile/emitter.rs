@@ -4,9 +4,15 @@
 
 use std::{cell::RefCell, collections::HashMap, rc::Rc};
 
-use crate::lanes::code::{
-    Column, GROUP_LANES, LaneCall, LaneFrame, LaneKernel, LaneStep, Mask, MaskTest, MemoryLayout, NearbyStep,
-    SievedStep, WordInterval,
+use crate::{
+    lanes::{
+        candidates::CandidateMask,
+        code::{
+            Column, GROUP_LANES, LaneCall, LaneFrame, LaneKernel, LaneStep, Mask, MaskTest, MemoryLayout,
+            NearbyStep, SievedStep, WordInterval,
+        },
+    },
+    routine::Operation,
 };
 
 const SKIPPED_STEPS_MIN: usize = 5;
@@ -280,12 +286,17 @@ impl<'a> StepEmitter<'a> {
     }
 
     /// Turns the last scalar step into one that first asks a table or a window. `call` is the index of the nearby call.
-    pub(super) fn look_up_last_call(&mut self, call: usize, has_word_argument: bool) {
+    pub(super) fn look_up_last_call(&mut self, call: usize, operation: Operation, has_word_argument: bool) {
         let Some(LaneCall::Scalar(scalar)) = self.frame.calls.pop() else {
             unreachable!("a function of primes has no vector form")
         };
+        let candidates = match operation {
+            Operation::NextCandidate { factor } => Some(CandidateMask::new(factor)),
+            _ => None,
+        };
         let unanswered = self.lasting_mask();
-        self.frame.calls.push(LaneCall::Nearby(NearbyStep { call, has_word_argument, unanswered, scalar }));
+        let step = NearbyStep { call, has_word_argument, candidates, unanswered, scalar };
+        self.frame.calls.push(LaneCall::Nearby(step));
     }
 
     pub(super) fn call(&mut self, call: LaneCall) -> &mut LaneStep {

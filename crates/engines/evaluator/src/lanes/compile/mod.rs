@@ -76,7 +76,13 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
     let sieved_calls = routine.sieved_calls();
     let mut nearby_calls = routine.nearby_calls();
     // The other functions of small numbers read a table anyway.
-    nearby_calls.retain(|call| call.line.is_some() || call.operation == Operation::Call(Function::NextPrime));
+    nearby_calls.retain(|call| {
+        call.line.is_some()
+            || matches!(
+                call.operation,
+                Operation::Call(Function::NextPrime) | Operation::NextCandidate { .. }
+            )
+    });
     let mut compiler = FrameCompiler {
         routine,
         sieved_calls: &sieved_calls,
@@ -225,7 +231,7 @@ impl FrameCompiler<'_> {
             self.emitter.sieve_last_call(call);
         }
         if let Some(call) = self.nearby_calls.iter().position(|call| call.target == target) {
-            self.emitter.look_up_last_call(call, has_word_argument);
+            self.emitter.look_up_last_call(call, operation, has_word_argument);
         }
         // The result must share no limb with an operand that may be assigned later.
         if let LaneValue::Number(number) = &mut value

@@ -144,6 +144,9 @@ impl StepEmitter<'_> {
             }
             Operation::IsSquare => self.scalar(ScalarOperation::IsSquare, &operands, result.bounds),
             Operation::IsPrime => self.scalar(ScalarOperation::IsPrime, &operands, result.bounds),
+            Operation::NextCandidate { .. } => {
+                self.scalar(ScalarOperation::NextCandidate, &operands, result.bounds)
+            }
             Operation::IsPower => self.scalar(ScalarOperation::IsPower, &operands, result.bounds),
             Operation::FibonacciModulo => {
                 self.scalar(ScalarOperation::FibonacciModulo, &operands, result.bounds)

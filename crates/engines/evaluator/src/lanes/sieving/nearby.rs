@@ -8,9 +8,10 @@ use std::{cell::Cell, sync::Arc};
 
 use expression::Function;
 
-use super::{BlockSieves, NEIGHBOUR_TESTS, RunLanes, span::PRIME_TERMS_MAX, windows::WindowSource};
+use super::{BlockSieves, NEIGHBOUR_TESTS, RunLanes, span::PRIME_TERMS_MAX};
 use crate::{
     lanes::{
+        candidates::CandidateMask,
         code::{Mask, MaskTest, NearbyStep, ScalarOperation},
         scalar::{ScalarLanes, two_limbs},
     },
@@ -59,18 +60,31 @@ impl BlockSieves<'_> {
         selected: ScalarLanes<'_>,
     ) -> Option<Mask> {
         let lanes = NearbyLanes { step, selected };
+        if let Some(mask) = &step.candidates {
+            return lanes.find_candidates(mask, &self.nearby_windows);
+        }
         let Some(line) = &self.nearby_calls[step.call].line else { return lanes.read_table() };
-        let state = &mut self.nearby_windows[step.call];
-        let missed = match &state.window {
+        let missed = match &self.nearby_windows[step.call].window {
             Some(window) => lanes.read_window(window)?,
             None => selected.mask,
         };
         let Some(part) = self.parts.iter().max_by_key(|part| part.lanes.len()) else { return Some(missed) };
         let missed = NearbyLanes { step, selected: ScalarLanes { mask: missed, ..selected } };
-        match state.renewed(self.source, line, part, missed) {
+        let mut state = std::mem::take(&mut self.nearby_windows[step.call]);
+        let unanswered = match state.renewed(self, line, part, missed) {
             Some(window) => lanes.read_window(window),
             None => Some(missed.selected.mask),
-        }
+        };
+        self.nearby_windows[step.call] = state;
+        unanswered
+    }
+
+    /// Returns a complete window with the terms `needed`, if another call or an earlier run has made one.
+    fn known_window(&self, needed: Terms) -> Option<Arc<PrimeWindow>> {
+        let suits = |window: &PrimeWindow| window.is_complete && window.terms.contains(needed);
+        let nearby = self.nearby_windows.iter().map(|state| &state.window);
+        let current = nearby.chain(&self.prime_windows).flatten().find(|window| suits(window)).cloned();
+        current.or_else(|| self.source.store.prime_windows.find(suits))
     }
 }
 
@@ -78,7 +92,7 @@ impl NearbyWindow {
     /// Counts the `missed` lanes. Returns a new window if one pays off.
     fn renewed(
         &mut self,
-        source: WindowSource<'_>,
+        sieves: &BlockSieves<'_>,
         line: &NearbyLine,
         part: &RunLanes<'_>,
         missed: NearbyLanes<'_>,
@@ -105,20 +119,19 @@ impl NearbyWindow {
         };
         let margin = self.margin.max(4 * farthest).max(MARGIN_MIN);
         let needed = odd_terms(here, margin)?;
-        let windows = &source.store.prime_windows;
-        let window =
-            windows.find(|window| window.is_complete && window.terms.contains(needed)).or_else(|| {
-                let rest = part.run.length - part.offsets.start;
-                let wanted = if part.run.outer.is_empty() { rest.max(POINTS_MIN) } else { rest };
-                let fitting = u128::from(2 * PRIME_TERMS_MAX) / line.stride(part.run)?.max(1);
-                let points =
-                    u32::try_from(fitting.min(wanted.into())).ok().filter(|points| *points >= part_points)?;
-                let terms = odd_terms(line.ends(part.run, part.offsets.start, points)?, margin)?;
-                let near_misses = self.misses * near.len() as u64 / distances.len() as u64;
-                let calls = near_misses.saturating_mul(points.into()) / u64::from(part_points);
-                let window = source.complete_primes(terms, calls.saturating_mul(missed.tests_per_call()))?;
-                Some(if points > rest { windows.add(window) } else { Arc::new(window) })
-            })?;
+        let source = sieves.source;
+        let window = sieves.known_window(needed).or_else(|| {
+            let rest = part.run.length - part.offsets.start;
+            let wanted = if part.run.outer.is_empty() { rest.max(POINTS_MIN) } else { rest };
+            let fitting = u128::from(2 * PRIME_TERMS_MAX) / line.stride(part.run)?.max(1);
+            let points =
+                u32::try_from(fitting.min(wanted.into())).ok().filter(|points| *points >= part_points)?;
+            let terms = odd_terms(line.ends(part.run, part.offsets.start, points)?, margin)?;
+            let near_misses = self.misses * near.len() as u64 / distances.len() as u64;
+            let calls = near_misses.saturating_mul(points.into()) / u64::from(part_points);
+            let window = source.complete_primes(terms, calls.saturating_mul(missed.tests_per_call()))?;
+            Some(if points > rest { source.store.prime_windows.add(window) } else { Arc::new(window) })
+        })?;
         self.margin = margin;
         self.misses = 0;
         self.considered_misses = 0;
@@ -161,6 +174,38 @@ impl NearbyLanes<'_> {
     /// Answers `next_prime` of small numbers. Returns the lanes that lack a result, if any.
     fn read_table(self) -> Option<Mask> {
         self.answer(true, |argument| NEXT_PRIMES.get(usize::try_from(argument).ok()?).copied().map(u64::from))
+    }
+
+    /// Answers with the window that holds the first base. A loop also tests each candidate's partner, and that call makes
+    /// the window. Returns the lanes that lack a result, if any.
+    fn find_candidates(self, mask: &CandidateMask, states: &[NearbyWindow]) -> Option<Mask> {
+        let NearbyStep { ref scalar, unanswered, .. } = *self.step;
+        let ScalarLanes { memory, lanes, .. } = self.selected;
+        let latest = memory.column(scalar.operands[0][0]);
+        let bases = self.selected.limbs::<2>(&scalar.operands[1]);
+        let first_base = two_limbs(&bases, self.selected.first_from(0)?);
+        let holds_base = |window: &&PrimeWindow| {
+            (i128::from(window.terms.first)..=window.terms.last().into()).contains(&first_base)
+        };
+        let Some(window) = states.iter().filter_map(|state| state.window.as_deref()).find(holds_base) else {
+            return self.read_table();
+        };
+        let results = memory.words(scalar.target[0], lanes);
+        let mut has_missed = false;
+        memory.select_first(unanswered, 0, lanes);
+        with_newer_instructions(|| {
+            self.selected.for_each(|lane| {
+                let base = u64::try_from(two_limbs(&bases, lane)).ok();
+                match base.and_then(|base| mask.next(window, latest.get(lane).cast_unsigned(), base)) {
+                    Some(candidate) => results[lane].set(candidate.cast_signed()),
+                    None => {
+                        memory.insert(unanswered, lane);
+                        has_missed = true;
+                    }
+                }
+            });
+        });
+        has_missed.then_some(unanswered)
     }
 
     /// Answers from a complete window of consecutive odd numbers. Returns the lanes that lack a result, if any.

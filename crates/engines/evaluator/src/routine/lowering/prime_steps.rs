@@ -1,7 +1,8 @@
-//! Lets a loop over a range step from prime to prime, if its turn at any other value changes nothing.
+//! Lets a loop over a range step from prime to prime, if its turn at any other value [is idle](super::idle_turn). That
+//! holds for `p in 2..=n if is_prime(p)`, for `exists(p in 2..=n: is_prime(p) and …)`, and for many other wordings.
 //!
-//! That holds for `p in 2..=n if is_prime(p)`, for `exists(p in 2..=n: is_prime(p) and …)` and for many other wordings. It
-//! is found out by running the turn's code on symbols, with `is_prime` of the counter taken as false.
+//! The turn may also be idle where a *partner* of p is not prime: a number `base + factor*p`, whose base the loop does not
+//! change. The loop then asks for its [next candidate](Operation::NextCandidate) instead of the next prime.
 //!
 //! Exact arithmetic still begins every value. So after the loop the routine pays for all these values, and adds them to
 //! the turns that the checksum takes.
@@ -11,15 +12,17 @@ use std::collections::HashMap;
 use expression::{BinaryOperator, Comparison, Function};
 use rug::Integer;
 
-use super::{Lowering, values::CountedValues};
+use super::{Lowering, idle_turn::TurnSetting, values::CountedValues};
 use crate::routine::{
     bounds::{IntegerBounds, RegisterWidth},
-    builder::Bounded,
-    code::{Instruction, Operand, Operation, Register},
+    builder::{Bounded, RoutineBuilder},
+    code::{CANDIDATE_MAX, Instruction, Operand, Operation, Register},
 };
 
 /// A loop that may start further out does not step: the search for a prime beyond its end could cost more than all turns.
 const FIRST_MAX: u32 = 1 << 14;
+/// With a larger factor, a word of a window has few partners.
+const FACTOR_MAX: u8 = 8;
 
 /// A loop over a range, whose turn is lowered but not yet appended.
 pub(super) struct RangeTurn<'t> {
@@ -27,134 +30,47 @@ pub(super) struct RangeTurn<'t> {
     pub(super) counter: Register,
     pub(super) code: &'t [Instruction],
     pub(super) units: u64,
-    /// The register that ends the loop early, with the value that it has as long as the loop goes on.
+    /// See [`TurnSetting`].
     pub(super) open_state: Option<(Register, bool)>,
-    /// Says which registers outlive a turn.
     pub(super) is_lasting: &'t dyn Fn(Register) -> bool,
 }
 
-/// What is known of a register in a turn at a value that is not prime.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Symbol {
-    Known(i64),
-    /// The value that this register had when the turn began.
-    Initial(Register),
-    Unknown,
-}
-
-/// Runs a turn on symbols.
+/// The number `base + factor * counter`.
 #[derive(Clone)]
-struct CompositeTurn<'t> {
-    counter: Register,
-    bounds: &'t [IntegerBounds],
-    symbols: HashMap<Register, Symbol>,
+struct Partner {
+    base: Bounded,
+    factor: i8,
 }
 
-impl CompositeTurn<'_> {
-    fn symbol(&self, operand: &Operand) -> Symbol {
-        match operand {
-            Operand::Constant(value) => value.to_i64().map_or(Symbol::Unknown, Symbol::Known),
-            Operand::Register(register) => self.of_register(*register),
+/// Returns `code` and all instructions in its branches.
+fn with_branches(code: &[Instruction]) -> Vec<&Instruction> {
+    let mut all = Vec::new();
+    for instruction in code {
+        all.push(instruction);
+        if let Instruction::If { then, otherwise, .. } = instruction {
+            all.extend(with_branches(then));
+            all.extend(with_branches(otherwise));
         }
     }
-
-    fn of_register(&self, register: Register) -> Symbol {
-        self.symbols.get(&register).copied().unwrap_or(Symbol::Initial(register))
-    }
-
-    /// Returns `None` if the code may defer the point, or enter a loop.
-    fn run(&mut self, code: &[Instruction]) -> Option<()> {
-        for instruction in code {
-            match instruction {
-                Instruction::Compute { target, operation, operands, may_overflow } => {
-                    let symbol = match self.folded(*operation, operands) {
-                        Some(symbol) => symbol,
-                        None => (!may_overflow && self.is_total(*operation, operands))
-                            .then_some(Symbol::Unknown)?,
-                    };
-                    self.symbols.insert(*target, symbol);
-                }
-                Instruction::Assign { target, source } => {
-                    self.symbols.insert(*target, self.symbol(source));
-                }
-                Instruction::If { condition, then, otherwise } => match self.of_register(*condition) {
-                    Symbol::Known(0) => self.run(otherwise)?,
-                    Symbol::Known(_) => self.run(then)?,
-                    _ => self.run_both(then, otherwise)?,
-                },
-                _ => return None,
-            }
-        }
-        Some(())
-    }
-
-    fn run_both(&mut self, then: &[Instruction], otherwise: &[Instruction]) -> Option<()> {
-        let mut other = self.clone();
-        self.run(then)?;
-        other.run(otherwise)?;
-        let written: Vec<Register> = self.symbols.keys().chain(other.symbols.keys()).copied().collect();
-        for register in written {
-            if self.of_register(register) != other.of_register(register) {
-                self.symbols.insert(register, Symbol::Unknown);
-            }
-        }
-        Some(())
-    }
-
-    /// Returns the result of an operation if the symbols decide it. Such an operation never defers.
-    fn folded(&self, operation: Operation, operands: &[Operand]) -> Option<Symbol> {
-        if is_test_of(self.counter, operation, operands) {
-            return Some(Symbol::Known(0));
-        }
-        let symbols: Vec<_> = operands.iter().map(|operand| self.symbol(operand)).collect();
-        Some(match (operation, &symbols[..]) {
-            (Operation::Not, [Symbol::Known(value)]) => Symbol::Known((*value == 0).into()),
-            // The total of a sum or a count. Its register has the bounds of this result.
-            (
-                Operation::Binary(BinaryOperator::Add),
-                [total @ Symbol::Initial(register), Symbol::Known(0)],
-            )
-            | (
-                Operation::Binary(BinaryOperator::Multiply),
-                [total @ Symbol::Initial(register), Symbol::Known(1)],
-            ) if *register != self.counter => *total,
-            _ => return None,
-        })
-    }
-
-    /// Returns whether the operation has a result for all operands within their bounds, on every engine.
-    fn is_total(&self, operation: Operation, operands: &[Operand]) -> bool {
-        use BinaryOperator as B;
-        let bounds = |index: usize| match &operands[index] {
-            Operand::Register(register) => self.bounds[register.0 as usize].clone(),
-            Operand::Constant(value) => IntegerBounds::exactly(value.clone()),
-        };
-        match operation {
-            Operation::Narrow
-            | Operation::Negate
-            | Operation::Not
-            | Operation::Compare(_)
-            | Operation::Binary(B::Add | B::Subtract | B::Multiply) => true,
-            Operation::Binary(B::FloorDivide | B::Modulo) => bounds(1).min > 0,
-            Operation::IsPrime => bounds(0).max <= u64::MAX,
-            _ => false,
-        }
-    }
+    all
 }
 
-fn is_test_of(counter: Register, operation: Operation, operands: &[Operand]) -> bool {
-    operation == Operation::IsPrime && operands == [Operand::Register(counter)]
+/// Returns the target and the argument of each primality test that stands outside inner loops.
+fn primality_tests(code: &[Instruction]) -> impl Iterator<Item = (Register, &Operand)> {
+    with_branches(code).into_iter().filter_map(|instruction| match instruction {
+        Instruction::Compute { target, operation: Operation::IsPrime, operands, .. } => {
+            Some((*target, &operands[0]))
+        }
+        _ => None,
+    })
 }
 
-/// Returns `code` for a counter that is prime. Adds the results of the counter's tests to `passed`.
-fn at_prime(code: &[Instruction], counter: Register, passed: &mut Vec<Register>) -> Vec<Instruction> {
+/// Returns `code` for the case that the tests with the targets `passed` are true.
+fn with_passed(code: &[Instruction], passed: &[Register]) -> Vec<Instruction> {
     let mut specialised = Vec::new();
     for instruction in code {
         match instruction {
-            Instruction::Compute { target, operation, operands, .. }
-                if is_test_of(counter, *operation, operands) =>
-            {
-                passed.push(*target);
+            Instruction::Compute { target, .. } if passed.contains(target) => {
                 specialised.push(Instruction::Compute {
                     target: *target,
                     operation: Operation::Narrow,
@@ -163,12 +79,12 @@ fn at_prime(code: &[Instruction], counter: Register, passed: &mut Vec<Register>)
                 });
             }
             Instruction::If { condition, then, .. } if passed.contains(condition) => {
-                specialised.extend(at_prime(then, counter, passed));
+                specialised.extend(with_passed(then, passed));
             }
             Instruction::If { condition, then, otherwise } => specialised.push(Instruction::If {
                 condition: *condition,
-                then: at_prime(then, counter, passed),
-                otherwise: at_prime(otherwise, counter, passed),
+                then: with_passed(then, passed),
+                otherwise: with_passed(otherwise, passed),
             }),
             other => specialised.push(other.clone()),
         }
@@ -176,35 +92,130 @@ fn at_prime(code: &[Instruction], counter: Register, passed: &mut Vec<Register>)
     specialised
 }
 
+/// Writes the registers of a turn as partners. It appends the code for their bases, which never defers a point.
+struct PartnerSearch<'p> {
+    builder: &'p mut RoutineBuilder,
+    counter: Register,
+    /// The instruction that writes each register of the turn.
+    writers: HashMap<Register, &'p Instruction>,
+    /// The operations that the search may still visit.
+    visits: u32,
+}
+
+impl<'p> PartnerSearch<'p> {
+    const VISITS_MAX: u32 = 64;
+
+    fn new(builder: &'p mut RoutineBuilder, counter: Register, code: &'p [Instruction]) -> Self {
+        let mut writers = HashMap::new();
+        let mut rest = with_branches(code);
+        while let Some(instruction) = rest.pop() {
+            match instruction {
+                Instruction::Compute { target, .. } | Instruction::Assign { target, .. } => {
+                    writers.insert(*target, instruction);
+                }
+                Instruction::Loop { test, body, .. } => {
+                    rest.extend(with_branches(test));
+                    rest.extend(with_branches(body));
+                }
+                _ => {}
+            }
+        }
+        Self { builder, counter, writers, visits: Self::VISITS_MAX }
+    }
+
+    fn partner(&mut self, operand: &Operand) -> Option<Partner> {
+        let register = match operand {
+            Operand::Constant(value) => return Some(Partner { base: Bounded::constant(value), factor: 0 }),
+            Operand::Register(register) if *register == self.counter => {
+                return Some(Partner { base: Bounded::constant(0), factor: 1 });
+            }
+            Operand::Register(register) => *register,
+        };
+        let Some(writer) = self.writers.get(&register) else {
+            let bounds = self.builder.registers[register.0 as usize].clone();
+            return Some(Partner { base: Bounded::register(register, bounds, false), factor: 0 });
+        };
+        let Instruction::Compute { operation, operands, may_overflow: false, .. } = *writer else {
+            return None;
+        };
+        self.visits = self.visits.checked_sub(1)?;
+        let operands: Vec<_> = operands.iter().map(|operand| self.partner(operand)).collect::<Option<_>>()?;
+        // No sum or product of such bases overflows a register.
+        let is_short = |partner: &Partner| partner.base.bounds.width() <= RegisterWidth::I128;
+        operands.iter().all(is_short).then(|| self.combined(*operation, &operands))?.filter(is_short)
+    }
+
+    fn combined(&mut self, operation: Operation, operands: &[Partner]) -> Option<Partner> {
+        use BinaryOperator as B;
+        match (operation, operands) {
+            (Operation::Narrow, [partner]) => Some(partner.clone()),
+            (Operation::Negate, [Partner { base, factor }]) => {
+                Some(Partner { base: self.builder.negate(base)?, factor: factor.checked_neg()? })
+            }
+            (Operation::Binary(operator), [left, right]) => {
+                let factor = match operator {
+                    B::Add => left.factor.checked_add(right.factor)?,
+                    B::Subtract => left.factor.checked_sub(right.factor)?,
+                    B::Multiply if left.factor == 0 && right.factor == 0 => 0,
+                    B::Multiply if left.factor == 0 => {
+                        right.factor.checked_mul(left.base.as_constant()?.to_i8()?)?
+                    }
+                    B::Multiply if right.factor == 0 => {
+                        left.factor.checked_mul(right.base.as_constant()?.to_i8()?)?
+                    }
+                    _ => return None,
+                };
+                Some(Partner { base: self.builder.binary(operator, &left.base, &right.base)?, factor })
+            }
+            _ => None,
+        }
+    }
+}
+
 impl Lowering<'_> {
+    fn setting<'t>(&'t self, turn: &RangeTurn<'t>) -> TurnSetting<'t> {
+        TurnSetting {
+            bounds: &self.builder.registers,
+            open_state: turn.open_state,
+            is_lasting: turn.is_lasting,
+        }
+    }
+
     /// Returns the code of `turn` for a prime, if the loop may leave out all other values.
     pub(super) fn turn_at_primes(&self, turn: &RangeTurn<'_>) -> Option<Vec<Instruction>> {
-        let first = &turn.values.first;
         let is_suitable = turn.values.is_range()
-            && first.bounds.magnitude() <= FIRST_MAX
+            && turn.values.first.bounds.magnitude() <= FIRST_MAX
             && u32::try_from(turn.units).is_ok();
-        let mut passed = Vec::new();
-        let code = is_suitable.then(|| at_prime(turn.code, turn.counter, &mut passed))?;
-        passed.first()?;
+        let counter = Operand::Register(turn.counter);
+        let tests = primality_tests(turn.code).filter(|(_, argument)| **argument == counter);
+        let tests: Vec<Register> = tests.map(|(target, _)| target).collect();
+        (is_suitable && !tests.is_empty() && self.setting(turn).is_idle(turn.code, &tests))
+            .then(|| with_passed(turn.code, &tests))
+    }
 
-        let initial = turn.open_state.map(|(register, value)| (register, Symbol::Known(value.into())));
-        let before = CompositeTurn {
-            counter: turn.counter,
-            bounds: &self.builder.registers,
-            symbols: initial.into_iter().collect(),
-        };
-        let mut after = before.clone();
-        after.run(turn.code)?;
-        let is_unchanged = |register: &Register| {
-            !(turn.is_lasting)(*register) || after.of_register(*register) == before.of_register(*register)
-        };
-        after.symbols.keys().all(is_unchanged).then_some(code)
+    /// Returns the partner with the largest base among those that must be prime for `code` to change anything. Appends
+    /// the code for that base.
+    fn needed_partner(&mut self, turn: &RangeTurn<'_>, code: &[Instruction]) -> Option<Partner> {
+        let needed = primality_tests(code).filter(|(target, _)| self.setting(turn).is_idle(code, &[*target]));
+        let arguments: Vec<&Operand> = needed.map(|(_, argument)| argument).collect();
+        let mut found = Vec::new();
+        for argument in arguments {
+            self.builder.open();
+            let partner = PartnerSearch::new(&mut self.builder, turn.counter, code).partner(argument);
+            let base_code = self.builder.close();
+            let partner = partner.filter(|partner| (1..=FACTOR_MAX).contains(&partner.factor.unsigned_abs()));
+            found.extend(partner.map(|partner| (partner, base_code)));
+        }
+        let (partner, base_code) = found.into_iter().max_by_key(|(partner, _)| partner.base.bounds.bits())?;
+        self.builder.extend(base_code);
+        Some(partner)
     }
 
     /// Appends the loop that runs `code` at the primes of `turn`. Returns the number of values that exact arithmetic
     /// begins.
     pub(super) fn prime_loop(&mut self, turn: &RangeTurn<'_>, code: Vec<Instruction>) -> Option<Bounded> {
         let CountedValues { first, end, includes_end, .. } = turn.values;
+        let partner = self.needed_partner(turn, &code);
         let builder = &mut self.builder;
         let last = builder.binary(BinaryOperator::Subtract, end, &Bounded::constant(!*includes_end))?;
         let before_first = builder.binary(BinaryOperator::Subtract, first, &Bounded::constant(1))?;
@@ -212,20 +223,31 @@ impl Lowering<'_> {
         let start = builder.call(Function::Max, &[before_first.clone(), Bounded::constant(1)])?;
         builder.assign(turn.counter, &start)?;
 
-        // A point that passes this value has used up its budget. By Bertrand's postulate the next prime is below twice that.
-        let turns_max = self.turns_max();
-        let reach = Integer::from(&start.bounds.max + &turns_max);
+        // By Bertrand's postulate a prime follows below twice the counter. The budget ends before the width does.
+        let bounds = IntegerBounds::new(2, 2 * last.bounds.max.clone().max(CANDIDATE_MAX.into()));
+        let reach = self.turns_max() + FIRST_MAX;
         let width = if reach <= u32::MAX / 2 { RegisterWidth::U32 } else { RegisterWidth::I64 };
-        let primes = IntegerBounds::new(2, Integer::from((&last.bounds.max).max(&start.bounds.max) * 2) + 2);
-        let held = IntegerBounds::new(1, primes.intersection(&width.bounds())?.max);
-        let builder = &mut self.builder;
-        builder.set_bounds(turn.counter, held.clone());
+        let held = IntegerBounds::new(1, bounds.intersection(&width.bounds())?.max);
+        self.builder.set_bounds(turn.counter, held.clone());
         let latest = Bounded::register(turn.counter, held, false);
 
-        builder.open();
-        let prime =
-            builder.compute(Operation::Call(Function::NextPrime), &[&latest], &primes, false, width)?;
-        let is_in_range = builder.compare(Comparison::LessOrEqual, &prime, &last)?;
+        self.builder.open();
+        let is_open = self.is_open(turn.open_state)?;
+        let prime = self.branch(&is_open, &mut |lowering, is_open| match &partner {
+            _ if !is_open => Some(Bounded::constant(2)),
+            Some(Partner { base, factor }) => {
+                let operation = Operation::NextCandidate { factor: *factor };
+                lowering.builder.compute(operation, &[&latest, base], &bounds, false, width)
+            }
+            None => lowering.builder.compute(
+                Operation::Call(Function::NextPrime),
+                &[&latest],
+                &bounds,
+                false,
+                width,
+            ),
+        })?;
+        let is_in_range = self.builder.compare(Comparison::LessOrEqual, &prime, &last)?;
         let condition = self.while_open(&is_in_range, turn.open_state)?;
         let test = self.builder.close();
         let step = Instruction::Assign { target: turn.counter, source: prime.to_operand()? };
@@ -235,14 +257,20 @@ impl Lowering<'_> {
         let has_reached_end = self.is_open(turn.open_state)?;
         let final_value = self
             .branch(&has_reached_end, &mut |_, is_end| Some(if is_end { &last } else { &latest }.clone()))?;
+        let length = self.builder.binary(BinaryOperator::Subtract, &final_value, &before_first)?;
+        self.pay_for_values(&length, turn.units)
+    }
+
+    /// Spends `units` for each value of a range, whose `length` may be negative. Returns the number of these values.
+    fn pay_for_values(&mut self, length: &Bounded, units: u64) -> Option<Bounded> {
+        let counts = IntegerBounds::new(Integer::ZERO, self.turns_max());
         let builder = &mut self.builder;
-        let length = builder.binary(BinaryOperator::Subtract, &final_value, &before_first)?;
-        let length = builder.narrow(&length, RegisterWidth::I64)?;
-        let begun = builder.call(Function::Max, &[length, Bounded::constant(0)])?;
-        let begun = builder.restricted(&begun, &IntegerBounds::new(0, turns_max))?;
-        let units = builder.binary(BinaryOperator::Multiply, &begun, &Bounded::constant(turn.units))?;
-        let units = builder.narrow(&units, RegisterWidth::I64)?;
-        builder.push(Instruction::Spend(units.to_operand()?));
-        Some(begun)
+        let length = builder.narrow(length, RegisterWidth::I64)?;
+        let count = builder.call(Function::Max, &[length, Bounded::constant(0)])?;
+        let count = builder.restricted(&count, &counts)?;
+        let spent = builder.binary(BinaryOperator::Multiply, &count, &Bounded::constant(units))?;
+        let spent = builder.narrow(&spent, RegisterWidth::I64)?;
+        builder.push(Instruction::Spend(spent.to_operand()?));
+        Some(count)
     }
 }

@@ -6,7 +6,7 @@ use evaluator::routine::{
     ChecksumKind, FOLD_FACTORS, Instruction, IntegerBounds, Operand, Operation, Register, Routine,
     STATE_FACTOR, STATE_SHIFT, STATE_START,
 };
-use expression::{BinaryOperator, Comparison, Goal};
+use expression::{BinaryOperator, Comparison, Function, Goal};
 use rug::Integer;
 
 use super::{
@@ -469,6 +469,9 @@ fn compute(
         (Operation::IsSquare, [a]) => ShaderInteger::of_limb(writer.is_square(a)),
         (Operation::IsPower, [n, degree]) => ShaderInteger::of_limb(writer.is_power(n, degree)),
         (Operation::FibonacciModulo, [n, modulus]) => writer.fibonacci_modulo(n, modulus),
+        (Operation::NextCandidate { .. }, _) => {
+            writer.call(Function::NextPrime, &operands[..1], limits, site)?
+        }
         (Operation::Call(function), _) => writer.call(function, operands, limits, site)?,
         _ => return None,
     })
