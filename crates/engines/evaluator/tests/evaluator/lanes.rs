@@ -43,6 +43,7 @@ fn exact(operation: Operation, operands: &[Integer]) -> Option<Integer> {
     Some(match operation {
         Operation::Recall { .. } => unreachable!("these routines read no table"),
         Operation::Listed(_) => unreachable!("`factor_lists` tests these"),
+        Operation::NextCandidate { .. } => unreachable!("`prime_loops` tests these"),
         Operation::Narrow => first,
         Operation::Negate => -first,
         Operation::Not => first.is_zero().into(),

@@ -19,6 +19,8 @@ mod far_ends;
 mod function_rows;
 mod kept_sieves;
 mod lanes;
+mod prime_loop_statements;
+mod prime_loops;
 mod raised_budgets;
 mod random_statements;
 mod real_statements;

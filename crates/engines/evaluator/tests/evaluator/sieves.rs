@@ -66,7 +66,17 @@ fn a_user_is_told_what_is_sieved() {
         ("for n in 1..=99: n > 0", "not sieved, since it tests no primes and does not factor"),
         (
             "find n in 1..=99: is_prime(n^2 + 1) and exists(k in 1..=n: moebius(k) == 0)",
-            "not sieved, since `is_prime` stands in a loop, or its argument is not linear in n",
+            "not sieved, since the argument of `is_prime` does not stay near a linear function of n",
+        ),
+        (
+            "find n in 1..=99: exists(k in 1..=n: moebius(n - k) == 0)",
+            "not sieved, since `moebius` stands in a loop, or its argument is not linear in n",
+        ),
+        ("for n in 2..=99: exists(p in 2..=n: is_prime(p) and is_prime(2*n - p))", "sieved for `is_prime`"),
+        ("max(n in 2..=10^6: iterate(x = n, x < n + 9, next_prime(x)))", "sieved for `next_prime`"),
+        (
+            "max(n in 2..=10^6: iterate(x = n, is_prime(x), 2*x + 1))",
+            "not sieved, since the argument of `is_prime` does not stay near a linear function of n",
         ),
     ] {
         assert_eq!(expression::sharing_of(statement).unwrap().scans[0].scan.sieving().to_string(), expected);

@@ -2,8 +2,11 @@
 
 use std::fmt;
 
-use super::{Goal, Scan, gate::Dependence};
-use crate::{Expression, Form, Function, LogicFormula, PostfixStep, Reducer, Values, split_last_operand};
+use super::{Goal, Scan};
+use crate::{
+    BinaryOperator, Expression, Form, Function, Header, LogicFormula, PostfixStep, Reducer, Values,
+    split_last_operand,
+};
 
 /// A longer statement, with its calls written out, is not examined.
 const STEPS_MAX: usize = 1 << 16;
@@ -14,7 +17,12 @@ pub enum Sieving {
     /// The names of the sieved functions.
     Sieved(Vec<&'static str>),
     NoFunction,
-    /// The function stands in a loop, or its argument is not linear in the last variable.
+    /// The function's argument does not stay near a line in the last variable.
+    NotNearLine {
+        function: &'static str,
+        variable: String,
+    },
+    /// The function factors. It stands in a loop, or its argument is not linear in the last variable.
     NotLinear {
         function: &'static str,
         variable: String,
@@ -36,6 +44,10 @@ impl fmt::Display for Sieving {
                 )
             }
             Self::NoFunction => write!(f, "not sieved, since it tests no primes and does not factor"),
+            Self::NotNearLine { function, variable } => write!(
+                f,
+                "not sieved, since the argument of `{function}` does not stay near a linear function of {variable}"
+            ),
             Self::NotLinear { function, variable } => write!(
                 f,
                 "not sieved, since `{function}` stands in a loop, or its argument is not linear in {variable}"
@@ -79,12 +91,51 @@ impl Expression {
     }
 }
 
+/// How a value moves with the last variable, by its form.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Course {
+    Constant,
+    /// It changes only with the turns of loops that start at constants.
+    Looping,
+    Linear,
+    /// It is a linear value, moved by loops or to an adjacent prime.
+    NearLine,
+    Other,
+}
+
+impl Course {
+    fn of_step(step: &PostfixStep, operands: &[Self]) -> Self {
+        use BinaryOperator as B;
+        let highest = operands.iter().copied().max().unwrap_or(Self::Constant);
+        match step {
+            _ if highest <= Self::Looping => highest,
+            PostfixStep::Binary(B::Add | B::Subtract) if operands.contains(&Self::Looping) => highest.moved(),
+            PostfixStep::Negate | PostfixStep::Binary(B::Add | B::Subtract) => highest,
+            PostfixStep::Binary(B::Multiply) if operands.contains(&Self::Constant) => highest,
+            PostfixStep::Binary(B::Divide | B::FloorDivide) if operands[1] == Self::Constant => {
+                highest.moved()
+            }
+            PostfixStep::Call(Function::NextPrime | Function::PreviousPrime) => highest.moved(),
+            _ => Self::Other,
+        }
+    }
+
+    /// Returns the course of a value that starts with this one, and moves away from it in small steps.
+    fn moved(self) -> Self {
+        match self {
+            Self::Constant | Self::Looping => Self::Looping,
+            Self::Linear | Self::NearLine => Self::NearLine,
+            Self::Other => Self::Other,
+        }
+    }
+}
+
 #[derive(Default)]
 struct SieveSearch {
     /// The name of the last variable.
     variable: String,
     /// A slot beyond these is not linear.
-    slots: Vec<Dependence>,
+    slots: Vec<Course>,
     is_in_loop: bool,
     /// Whether exact arithmetic evaluates the current expression.
     is_exact: bool,
@@ -97,9 +148,9 @@ impl SieveSearch {
     fn scan(&mut self, scan: &Scan) {
         let Some(last) = scan.header.variables.last() else { return };
         self.variable.clone_from(&last.name);
-        self.slots = vec![Dependence::Constant; scan.constants.len() + scan.header.variables.len() - 1];
+        self.slots = vec![Course::Constant; scan.constants.len() + scan.header.variables.len() - 1];
         let is_consecutive = matches!(last.values, Values::Range { .. } | Values::Open { .. });
-        self.slots.push(if is_consecutive { Dependence::Linear } else { Dependence::Other });
+        self.slots.push(if is_consecutive { Course::Linear } else { Course::Other });
         self.is_exact = false;
         if scan.gate().is_some() {
             self.note("is_prime", self.slots[self.slots.len() - 1]);
@@ -118,9 +169,14 @@ impl SieveSearch {
         }
     }
 
-    fn note(&mut self, function: &'static str, argument: Dependence) {
-        if argument != Dependence::Linear || self.is_in_loop {
-            self.unsieved.get_or_insert(Sieving::NotLinear { function, variable: self.variable.clone() });
+    fn note(&mut self, function: &'static str, argument: Course) {
+        let variable = self.variable.clone();
+        let factors =
+            !["is_prime", Function::NextPrime.name(), Function::PreviousPrime.name()].contains(&function);
+        if factors && (argument != Course::Linear || self.is_in_loop) {
+            self.unsieved.get_or_insert(Sieving::NotLinear { function, variable });
+        } else if !matches!(argument, Course::Linear | Course::NearLine) {
+            self.unsieved.get_or_insert(Sieving::NotNearLine { function, variable });
         } else if self.is_exact {
             self.unsieved.get_or_insert(Sieving::Exact { function });
         } else if !self.sieved.contains(&function) {
@@ -128,7 +184,7 @@ impl SieveSearch {
         }
     }
 
-    fn expression(&mut self, expression: &Expression) -> Dependence {
+    fn expression(&mut self, expression: &Expression) -> Course {
         let mut stack = Vec::new();
         let mut tests = expression.formulas().iter().filter_map(|formula| match formula {
             LogicFormula::IsPrime(term) => Some(term.end),
@@ -144,10 +200,10 @@ impl SieveSearch {
             }
             let result = match step {
                 PostfixStep::Variable(slot) => {
-                    self.slots.get(slot.0 as usize).copied().unwrap_or(Dependence::Other)
+                    self.slots.get(slot.0 as usize).copied().unwrap_or(Course::Other)
                 }
                 PostfixStep::Form(form) => self.form(form),
-                _ => Dependence::of_step(step, &stack[operands..]),
+                _ => Course::of_step(step, &stack[operands..]),
             };
             stack.truncate(operands);
             stack.push(result);
@@ -156,10 +212,10 @@ impl SieveSearch {
                 test_end = tests.next();
             }
         }
-        stack.pop().unwrap_or(Dependence::Other)
+        stack.pop().unwrap_or(Course::Other)
     }
 
-    fn form(&mut self, form: &Form) -> Dependence {
+    fn form(&mut self, form: &Form) -> Course {
         match form {
             Form::Let { value, body } => {
                 let value = self.expression(value);
@@ -178,13 +234,55 @@ impl SieveSearch {
             }
             _ => {
                 let was_in_loop = self.is_in_loop;
+                let outer_slots = self.slots.len();
                 self.is_in_loop |=
                     matches!(form, Form::Reduce { .. } | Form::Iterate { .. } | Form::Limit(_));
-                for part in form.parts() {
-                    self.expression(part);
+                match form {
+                    Form::Reduce { header, body, .. } => self.reducer(header, body),
+                    Form::Iterate { start, condition, next, .. } => self.iteration(start, condition, next),
+                    _ => form.parts().into_iter().for_each(|part| _ = self.expression(part)),
                 }
+                self.slots.truncate(outer_slots);
                 self.is_in_loop = was_in_loop;
-                Dependence::Other
+                Course::Other
+            }
+        }
+    }
+
+    fn reducer(&mut self, header: &Header, body: &Expression) {
+        for variable in &header.variables {
+            if let Some(guard) = &variable.guard {
+                self.expression(guard);
+            }
+            let parts: Vec<_> =
+                variable.values.parts().into_iter().map(|part| self.expression(part)).collect();
+            let is_range = matches!(variable.values, Values::Range { .. } | Values::Open { .. });
+            self.slots.push(if is_range { parts[0].moved() } else { Course::Other });
+        }
+        let recurrence = header.recurrence.iter().flat_map(|with| with.starts.iter().chain(&with.nexts));
+        for part in header.filter.iter().chain(recurrence).chain([body]) {
+            self.expression(part);
+        }
+    }
+
+    /// The state keeps the course of its start only if the next value has that course too.
+    fn iteration(&mut self, start: &Expression, condition: &Expression, next: &Expression) {
+        let state = self.expression(start).moved();
+        let sieved = self.sieved.len();
+        self.slots.push(state);
+        self.expression(condition);
+        let scales = |step: &PostfixStep| {
+            matches!(
+                step,
+                PostfixStep::Binary(
+                    BinaryOperator::Multiply | BinaryOperator::Divide | BinaryOperator::FloorDivide
+                )
+            )
+        };
+        let is_scaled = state == Course::NearLine && next.steps().iter().any(scales);
+        if self.expression(next).moved() != state || is_scaled {
+            for function in self.sieved.split_off(sieved) {
+                self.note(function, Course::Other);
             }
         }
     }

@@ -174,7 +174,13 @@ impl WindowSource<'_> {
         }
         let sieve =
             |limit| self.store.base.with(limit, |primes| PrimeWindow::new(terms, primes, limit == root));
-        Some(if sieving_ns <= testing_ns { sieve(root) } else { sieve(root.min(length)).completed() })
+        let mut window =
+            if sieving_ns <= testing_ns { sieve(root) } else { sieve(root.min(length)).completed() };
+        if self.control.has_slip() && terms.first > 3 {
+            // The drill of `Control::plant_slip` also misplaces this window.
+            window.terms.first -= 2;
+        }
+        Some(window)
     }
 
     /// Returns the layer that contains a window. Makes the layer if it is missing and would pay off.

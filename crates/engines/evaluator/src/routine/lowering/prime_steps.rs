@@ -215,13 +215,14 @@ impl Lowering<'_> {
     /// begins.
     pub(super) fn prime_loop(&mut self, turn: &RangeTurn<'_>, code: Vec<Instruction>) -> Option<Bounded> {
         let CountedValues { first, end, includes_end, .. } = turn.values;
-        let partner = self.needed_partner(turn, &code);
         let builder = &mut self.builder;
         let last = builder.binary(BinaryOperator::Subtract, end, &Bounded::constant(!*includes_end))?;
         let before_first = builder.binary(BinaryOperator::Subtract, first, &Bounded::constant(1))?;
         // The counter holds the latest value that has had a turn. No prime lies below 2.
         let start = builder.call(Function::Max, &[before_first.clone(), Bounded::constant(1)])?;
         builder.assign(turn.counter, &start)?;
+        let code = self.without_flags(code, &start, &last)?;
+        let partner = self.needed_partner(turn, &code);
 
         // By Bertrand's postulate a prime follows below twice the counter. The budget ends before the width does.
         let bounds = IntegerBounds::new(2, 2 * last.bounds.max.clone().max(CANDIDATE_MAX.into()));
@@ -259,6 +260,27 @@ impl Lowering<'_> {
             .branch(&has_reached_end, &mut |_, is_end| Some(if is_end { &last } else { &latest }.clone()))?;
         let length = self.builder.binary(BinaryOperator::Subtract, &final_value, &before_first)?;
         self.pay_for_values(&length, turn.units)
+    }
+
+    /// Takes the flags of coverage that each turn sets out of `code`, so that more turns are idle. Sets them instead if
+    /// there is a prime above `start`, up to `last`.
+    fn without_flags(
+        &mut self,
+        code: Vec<Instruction>,
+        start: &Bounded,
+        last: &Bounded,
+    ) -> Option<Vec<Instruction>> {
+        let sets_flag = |instruction: &Instruction| matches!(instruction, Instruction::Assign { target, .. } if self.flags.iter().any(|(_, flag)| flag == target));
+        let (settings, rest): (Vec<_>, Vec<_>) = code.into_iter().partition(sets_flag);
+        if !settings.is_empty() {
+            let first_prime = self.builder.call(Function::NextPrime, std::slice::from_ref(start))?;
+            let has_prime = self.builder.compare(Comparison::LessOrEqual, &first_prime, last)?;
+            self.only_if(&has_prime, &mut |lowering| {
+                lowering.builder.extend(settings.clone());
+                Some(())
+            })?;
+        }
+        Some(rest)
     }
 
     /// Spends `units` for each value of a range, whose `length` may be negative. Returns the number of these values.
