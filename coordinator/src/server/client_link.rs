@@ -580,6 +580,9 @@ async fn submit(
         None => None,
         Some(count) => Some(receive_file(stream, "expression file", count, ATTACHED_FILE_BYTES_MAX).await?),
     };
+    shared.followers.await_first_answers().await;
+    let followed = shared.followers.answers().number();
+    let origin = SubmissionOrigin { answers: origin.answers.map(|known| known.min(followed)), ..origin };
     let workers = shared.worker_releases.counts();
     let planned = if file.is_none() && text.len() <= PLAN_INLINE_BYTES_MAX {
         plan(text, file, origin, workers)

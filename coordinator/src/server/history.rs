@@ -21,7 +21,12 @@ use job::{
 };
 use tokio::time::timeout;
 use transport::Backoff;
-use wire::{capability::Capabilities, group::GroupResponse, identity::NodeId, limits::ENTRY_LEVEL};
+use wire::{
+    capability::Capabilities,
+    group::GroupResponse,
+    identity::NodeId,
+    limits::{FLOORS_ENTRY_LEVEL, TENTH_ANSWERS_ENTRY_LEVEL},
+};
 
 use super::member_group::MemberGroup;
 
@@ -68,7 +73,8 @@ pub(crate) struct FollowerReleases {
     group: Option<Arc<dyn MemberGroup>>,
     without_units: EarlierStandbys,
     without_participants: EarlierStandbys,
-    below_entry_level: EarlierStandbys,
+    without_floors: EarlierStandbys,
+    without_newest_answers: EarlierStandbys,
 }
 
 /// The standbys that cannot decode one kind of entries.
@@ -102,22 +108,34 @@ impl FollowerReleases {
             group,
             without_units: EarlierStandbys::default(),
             without_participants: EarlierStandbys::default(),
-            below_entry_level: EarlierStandbys::default(),
+            without_floors: EarlierStandbys::default(),
+            without_newest_answers: EarlierStandbys::default(),
         }
     }
 
-    pub(crate) fn count_standby(&self, known: KnownEntries) -> [Option<CountedStandby<'_>>; 3] {
+    pub(crate) fn count_standby(&self, known: KnownEntries) -> [Option<CountedStandby<'_>>; 4] {
         [
             self.without_units.count(!known.reads_units),
             self.without_participants.count(!known.reads_participants),
-            self.below_entry_level.count(known.entry_level < ENTRY_LEVEL),
+            self.without_floors.count(known.entry_level < FLOORS_ENTRY_LEVEL),
+            self.without_newest_answers.count(known.entry_level < TENTH_ANSWERS_ENTRY_LEVEL),
         ]
     }
 
-    /// Returns whether every member, and every standby of this term, has said that it decodes all entries of this release.
-    pub(crate) fn all_read_every_entry(&self) -> bool {
-        self.below_entry_level.are_absent()
-            && self.group.as_ref().is_none_or(|group| group.entry_level() == Some(ENTRY_LEVEL))
+    /// Returns whether every member, and every standby of this term, has said that it decodes floors and dismissals.
+    pub(crate) fn all_read_floors(&self) -> bool {
+        self.without_floors.are_absent() && self.members_reach(FLOORS_ENTRY_LEVEL)
+    }
+
+    /// Returns the highest version of answers whose submission all of them are known to decode.
+    pub(crate) fn answers(&self) -> Version {
+        let all_read_newest =
+            self.without_newest_answers.are_absent() && self.members_reach(TENTH_ANSWERS_ENTRY_LEVEL);
+        if all_read_newest { Version::HIGHEST } else { Version::Ninth }
+    }
+
+    fn members_reach(&self, entry_level: u32) -> bool {
+        self.group.as_ref().is_none_or(|group| group.entry_level() >= Some(entry_level))
     }
 
     /// Waits briefly for the first answer of each member, so that a group that has just started is not taken for an old one.
@@ -260,6 +278,34 @@ mod tests {
         assert_eq!([None, Some(8), Some(9)].map(known), [false, false, true]);
         let _earlier = count(8);
         assert!(!known(Some(9)));
+    }
+
+    #[test]
+    fn expressions_get_version_9_for_an_earlier_client_or_too_few_new_workers() {
+        let spec = JobSpec::parse(&job::ask_job_text("for n in 1..=10^12: n > 0")).expect("valid");
+        for (client, workers, expected) in [
+            (10, &[10, 10, 10, 9][..], None),
+            (10, &[10, 10, 9], Some((9, 200))),
+            (9, &[10, 10, 10], Some((9, 200))),
+        ] {
+            let releases = WorkerReleases::default();
+            let count = |version: &u32| releases.count(&Capabilities::from_iter([("answers", *version)]));
+            let _connected: Vec<_> = workers.iter().map(count).collect();
+            let plan = plan_for_earlier_versions(&spec, None, Some(client), releases.counts());
+            assert_eq!(plan.map(|plan| (plan.answer_version().number(), plan.tasks())), expected);
+        }
+    }
+
+    #[test]
+    fn an_earlier_standby_keeps_jobs_to_version_9_and_still_gets_floors() {
+        let followers = FollowerReleases::new(None);
+        let standby =
+            |entry_level| followers.count_standby(KnownEntries { entry_level, ..KnownEntries::default() });
+        assert_eq!(followers.answers(), Version::HIGHEST);
+        drop(standby(1));
+        assert_eq!((followers.answers(), followers.all_read_floors()), (Version::Ninth, true));
+        let _upgraded = standby(wire::limits::ENTRY_LEVEL);
+        assert_eq!(followers.answers(), Version::HIGHEST);
     }
 
     #[test]

@@ -33,7 +33,11 @@ pub const PROTOCOL_VERSION: u32 = 2;
 
 /// Says which kinds of ledger entry this release can decode. A release that adds kinds raises it. Those up to `7cd7bf7`
 /// name no level, which counts as 0.
-pub const ENTRY_LEVEL: u32 = 1;
+pub const ENTRY_LEVEL: u32 = TENTH_ANSWERS_ENTRY_LEVEL;
+/// The first level with the floors and dismissals of participants.
+pub const FLOORS_ENTRY_LEVEL: u32 = 1;
+/// The first level with submissions of version 10 of answers.
+pub const TENTH_ANSWERS_ENTRY_LEVEL: u32 = 2;
 pub const ALPN: &[u8] = b"quorate/2";
 
 /// The maximum size of a control frame. Larger values are sent as blobs.

@@ -126,7 +126,7 @@ impl Core {
 
     /// Returns whether floors and dismissals may be written. A ledger with a floor has left earlier releases behind.
     fn followers_read_floors(&self) -> bool {
-        self.state().participants().has_floor() || self.followers.all_read_every_entry()
+        self.state().participants().has_floor() || self.followers.all_read_floors()
     }
 
     /// Refuses the first entry about participants while a coordinator follows that would stop at it.

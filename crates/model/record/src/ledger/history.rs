@@ -4,7 +4,12 @@
 
 use job::{answers::Version, history::reads_as_question, policy::Policy};
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
-use wire::{digest::Digest, identity::NodeId, ids::JobId};
+use wire::{
+    digest::Digest,
+    identity::NodeId,
+    ids::JobId,
+    limits::{FLOORS_ENTRY_LEVEL, TENTH_ANSWERS_ENTRY_LEVEL},
+};
 
 use super::{Decided, Record, Submitted};
 use crate::participation::{Departure, Left, Participation};
@@ -36,9 +41,10 @@ impl Record {
             Self::Participation(participation) => match **participation {
                 Participation::Floor(_)
                 | Participation::Dismissed { .. }
-                | Participation::Left(Left { cause: Departure::Forced, .. }) => 1,
+                | Participation::Left(Left { cause: Departure::Forced, .. }) => FLOORS_ENTRY_LEVEL,
                 _ => 0,
             },
+            Self::Submitted(submitted) if submitted.answers >= Version::Tenth => TENTH_ANSWERS_ENTRY_LEVEL,
             _ => 0,
         }
     }
