@@ -22,7 +22,7 @@ fn a_question_is_answered_at_its_first_counterexample() {
     let asked = run(command("coordinator").args(["ask", "--embedded", "--no-gpu", WIEFERICH]));
     let printed = String::from_utf8_lossy(&asked.stdout);
     assert_eq!(printed.lines().next(), Some("false (smallest counterexample 1093)"), "{printed}");
-    assert!(printed.contains("vote: accepted, with 199 of 200 tasks not needed"), "{printed}");
+    assert!(printed.contains("vote: accepted, with ") && printed.contains(" tasks not needed"), "{printed}");
     assert_eq!(asked.status.code(), Some(1));
 }
 
@@ -34,7 +34,7 @@ fn a_liar_who_hides_an_early_hit_is_outvoted_and_the_other_lines_go_on() {
     let _honest = ["ada", "bea"].map(|name| cluster.worker(&spec(name, "slow=200ms")));
     let _liar = cluster.worker(&spec("mallory", "wrong-always"));
     let lines = [WIEFERICH, "2^10", "count(n in 1..=10^12: 1 // (n - 7) > 0)"];
-    let (code, printed) = cluster.submit(&cluster.job_file("search", &job_of(&lines, ""))).wait();
+    let (code, printed) = cluster.submit(&cluster.job_file("search", &job_of(&lines, "tasks = 200"))).wait();
     assert_eq!(code, Some(0), "{printed}");
 
     let results = cluster.results();
@@ -60,7 +60,7 @@ fn one_machine_skips_the_superfluous_tasks() {
     let [job, out] = ["search.toml", "value.txt"].map(|name| folder.path().join(name));
     std::fs::write(&job, job_of(&[WIEFERICH, "2^10"], "")).expect("writable");
     let computed = run(command("worker").arg("compute").arg(job).arg("--json").arg("--out").arg(&out));
-    assert_eq!(last_json(&succeeds(&computed))["superfluous"], 199);
+    assert!(last_json(&succeeds(&computed))["superfluous"].as_u64() > Some(1000));
     let value = std::fs::read_to_string(out).expect("the value");
     assert_eq!(answers(&value), ["false (smallest counterexample 1093)", "1024"]);
 }
@@ -111,4 +111,26 @@ fn a_check_says_how_a_statement_is_computed_and_how_far_its_time_can_be_trusted(
 
     let open = check("first(n in 1..: n^2 == 2)");
     assert_eq!((&open["estimated_s"], caveats(&open)), (&Value::Null, [Some(true); 2]), "{open}");
+}
+
+#[test]
+fn a_check_tells_the_tasks_of_a_long_scan_and_the_size_of_its_certificate() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let [job, out] = ["search.toml", "out"].map(|name| folder.path().join(name));
+    let statement = "sum(n in 1..=6 * 10^7: n^5 % 30 + n^3 % 7 + n // 3)";
+    std::fs::write(&job, job_of(&[statement], "[policy]\nreplicas = 3")).expect("writable");
+    let check = last_json(&succeeds(&run(command("coordinator").args(["check", "--json"]).arg(&job))));
+    succeeds(&run(command("coordinator")
+        .args(["submit", "--embedded", "--no-gpu"])
+        .arg(job)
+        .arg("--out")
+        .arg(&out)));
+
+    let report: Value =
+        serde_json::from_slice(&std::fs::read(out.join("report.json")).expect("a report")).expect("JSON");
+    assert!(report["tasks"].as_u64() > Some(2), "{report}");
+    assert_eq!((&check["tasks"], &check["estimated_tasks"]), (&json!(1), &report["tasks"]));
+    let bytes = std::fs::metadata(out.join("certificate.quorate")).expect("a certificate").len();
+    let told = check["certificate_bytes"].as_u64().expect("a size");
+    assert!((bytes / 2..2 * bytes).contains(&told), "{told} bytes for {bytes}");
 }

@@ -61,10 +61,12 @@ pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
 }
 
 /// The time that this machine's CPU needs for one replica of a job.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct TimeEstimate {
     pub seconds: f64,
     pub caveats: TimeCaveats,
+    /// One task of each scan that the workers are known to request.
+    pub requested: Vec<Task>,
 }
 
 /// Why a job may take much less or more time than its estimate.
@@ -134,10 +136,13 @@ pub fn time(plan: &Plan, policy: &Policy) -> Result<TimeEstimate, NoEstimate> {
             may_end_early: samples.iter().any(|sample| sample.may_end_early),
             may_grow: false,
         },
+        requested: Vec::new(),
     };
     if plan.may_usually_grow() && plan.may_have_searches() {
         let deadline = Instant::now() + REQUESTS_SAMPLING_MAX;
         estimate.caveats.may_grow = !trial.learn_all_requests(&samples, deadline);
+        let first_parts = trial.requested.iter().filter_map(|work| work.parts.first());
+        estimate.requested = first_parts.map(|part| part.task.clone()).collect();
         // An open range changes the estimate most.
         trial.requested.sort_by_key(|work| !work.is_open);
         for (position, work) in trial.requested.iter().enumerate() {

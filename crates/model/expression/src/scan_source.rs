@@ -10,12 +10,13 @@ use std::{
 use crate::{
     Dialect, Expression, Feature, Form, Header, LogicFormula, Number, ParseError, PostfixStep, Reducer,
     Statement, Values,
+    folding::fold_constants,
     grammar::scope::NameScope,
     running::run_in,
     scan::{
         Goal, PlainStatement, Scan, literal,
         scopes::{SlotUses, form_parts},
-        sharing::has_reducer,
+        sharing::{estimated_points, has_reducer},
     },
     statement::{StatementParts, statement, written_statement},
 };
@@ -254,18 +255,30 @@ impl ScanSource {
     /// `None` if there is no such scan, or if `captured` does not fit it.
     #[must_use]
     pub fn scan(&self, header: Option<usize>, captured: &[Captured]) -> Option<Scan> {
-        let scan = if let (None, Statement::Scan(scan)) = (header, &self.statement) {
-            let constants = self.captured_constants(captured, self.constants.len(), self.constants.len())?;
-            Scan { constants, box_sides: Vec::new(), ..(**scan).clone() }
-        } else {
-            let site = match header {
-                Some(number) => self.sites().into_iter().find(|site| site.number == number)?,
-                None => self.whole_reducer().filter(|site| site.reducer == Reducer::Count)?,
-            };
-            let constants = self.captured_constants(captured, site.scope, site.leading)?;
-            Scan::of_reducer(constants, site.reducer, site.header, site.body, self.dialect)?
+        let takes_any_whole = self.dialect.has_feature(Feature::WHOLE_REQUESTS);
+        let scan = match (header, &self.statement) {
+            (None, Statement::Scan(scan)) => {
+                let constants =
+                    self.captured_constants(captured, self.constants.len(), self.constants.len())?;
+                Scan { constants, box_sides: Vec::new(), ..(**scan).clone() }
+            }
+            (None, Statement::Range(range)) if takes_any_whole && captured.is_empty() => {
+                Scan { box_sides: Vec::new(), ..range.clone().scan(self.dialect) }
+            }
+            (Some(number), _) => {
+                self.reducer_scan(&self.sites().into_iter().find(|site| site.number == number)?, captured)?
+            }
+            // The blocks of a whole statement give its answer, so its total must be an integer.
+            (None, _) => self.reducer_scan(&self.whole_reducer()?, captured).filter(|scan| {
+                scan.goal == Goal::Count || (takes_any_whole && !scan.has_fractions && !self.is_negated())
+            })?,
         };
         Some(scan.with_running_sums())
+    }
+
+    fn reducer_scan(&self, site: &ReducerSite<'_>, captured: &[Captured]) -> Option<Scan> {
+        let constants = self.captured_constants(captured, site.scope, site.leading)?;
+        Scan::of_reducer(constants, site.reducer, site.header, site.body, self.dialect)
     }
 
     fn captured_constants(
@@ -299,6 +312,12 @@ impl ReducerSite<'_> {
 }
 
 impl Scan {
+    /// Multiplies the lengths of the header's ranges, with each earlier variable at the middle of its own.
+    #[must_use]
+    pub fn estimated_points(&self) -> u128 {
+        estimated_points(&self.header, fold_constants(&self.constants))
+    }
+
     /// Returns the most sides that the box of a requested scan may have. Carried sums pass over the values of their
     /// variable in order, so that is the only side, or no side at all.
     #[must_use]

@@ -4,10 +4,16 @@ use std::time::Duration;
 
 use cli::byte_size::ByteSize;
 use client::exit::CommandError;
-use job::JobSpec;
+use job::{
+    JobSpec,
+    expressions::{ExpressionPlan, SizeForecast},
+};
 use serde_json::{Value, json};
 use user_files::job_file::CheckedJob;
-use wire::{status::format_estimate, thousands::with_commas};
+use wire::{
+    status::format_estimate,
+    thousands::{counted, with_commas},
+};
 use worker::{
     alone::estimate::{self, NoEstimate, TimeCaveats},
     programs::LocalPrograms,
@@ -26,6 +32,8 @@ pub struct JobCheck {
     memory_bytes: u64,
     time: ReplicaTime,
     caveats: TimeCaveats,
+    /// Only a list of expressions whose time is estimated has one.
+    size: Option<SizeForecast>,
     forecast: Option<JobForecast>,
     trial: Option<Box<dyn Trial>>,
     warnings: Vec<JobWarning>,
@@ -78,6 +86,8 @@ impl JobCheck {
         match estimate::time(&job.plan, &job.spec.policy) {
             Ok(estimate) => {
                 self.caveats = estimate.caveats;
+                let expressions = job.plan.task_list::<ExpressionPlan>();
+                self.size = expressions.map(|plan| plan.size_forecast(&job.spec.policy, &estimate.requested));
                 if let Ok(time) = Duration::try_from_secs_f64(estimate.seconds) {
                     self.time = ReplicaTime::Estimated(time);
                 }
@@ -100,6 +110,7 @@ impl JobCheck {
             memory_bytes: estimate::memory_bytes(&job.plan, &job.spec.policy),
             time: ReplicaTime::Unknown { reason: reason.to_owned() },
             caveats: TimeCaveats::default(),
+            size: None,
             forecast: kinds::of(&job.spec.work).forecast(&job.plan),
             trial: None,
             warnings: Vec::new(),
@@ -124,6 +135,8 @@ impl JobCheck {
             "first_task": self.first_task,
             "memory_bytes": self.memory_bytes,
             "estimated_s": estimated_s,
+            "estimated_tasks": self.size.map(|size| size.tasks),
+            "certificate_bytes": self.size.map(|size| size.certificate_bytes),
             "may_end_early": self.caveats.may_end_early,
             "may_grow": self.caveats.may_grow,
             "runs": null,
@@ -161,8 +174,13 @@ impl JobCheck {
         let warnings = JobWarning::lines(&self.warnings);
         let forecast = self.forecast.as_ref().map_or("", |forecast| &forecast.text);
         let memory = ByteSize(self.memory_bytes);
+        let certificate = self.size.map(|size| {
+            let tasks = counted(size.tasks, "task");
+            format!("certificate: about {}, for {tasks} in all\n", ByteSize(size.certificate_bytes))
+        });
+        let certificate = certificate.unwrap_or_default();
         format!(
-            "{name}: {tasks} task{plural}, the first is {first_task}\n{forecast}{trial}memory: up to {memory} for a task\ntime: {time}\n{warnings}"
+            "{name}: {tasks} task{plural}, the first is {first_task}\n{forecast}{trial}memory: up to {memory} for a task\ntime: {time}\n{certificate}{warnings}"
         )
     }
 }

@@ -9,7 +9,7 @@ from .encoding import demand
 from .grammar import Dialect, Unanswerable
 from .history import range_tasks
 from .line_stages import LOOKING_ON_SINCE, LookingLine, has_header
-from .scans import Keys, scan_of, scan_tasks
+from .scans import Keys, Place, scan_of, scan_tasks
 from .series import Task
 from .tokens import require
 
@@ -62,7 +62,7 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
     has_scans = answers >= [_SCANS_SINCE]
     _check_keys(table, _KEYS_MAX | _SCAN_KEYS_MAX if has_scans else _KEYS_MAX)
     version = answers[0] if answers else 1
-    dialect = Dialect(min(version, Dialect.NINTH)) if version >= Dialect.SEARCHES else Dialect.FORMS
+    dialect = Dialect(version) if version >= Dialect.SEARCHES else Dialect.FORMS
     agree_digits = table.get("agree_digits", 100)
     keys = Keys(agree_digits, table.get("work", 1), table.get("hits", 100), table.get("tasks"), dialect, version)
     definitions = Definitions(_FILE_BYTES_MAX if "file" in table else _JOB_BYTES_MAX, dialect)
@@ -80,11 +80,12 @@ def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) ->
         text = definitions.complete(line)
         size = len(text.encode())
         require(size <= _LINE_BYTES_MAX)
+        place = Place(len(tasks), len(texts))
         texts.append(text)
         written.append(line)
         may_request = dialect >= Dialect.SEARCHES and has_header(text)
         try:
-            own = _scan_tasks(text, keys, len(tasks)) if has_scans else range_tasks(text, keys.agree_digits, len(tasks))
+            own = _scan_tasks(text, keys, place) if has_scans else range_tasks(text, keys.agree_digits, len(tasks))
         except Unanswerable:
             # With definitions, that is an error of the job.
             require(text == line)
@@ -137,10 +138,10 @@ def _lines_of(table: dict[str, Any], file: bytes | None) -> list[str]:
     return lines
 
 
-def _scan_tasks(text: str, keys: Keys, earlier_tasks: int) -> list[Task]:
+def _scan_tasks(text: str, keys: Keys, place: Place) -> list[Task]:
     """Make the tasks of a statement. It has none if it belongs in a batch."""
     scan = scan_of(text, keys.dialect)
-    return scan_tasks(text, scan, keys, earlier_tasks) if scan else []
+    return scan_tasks(text, scan, keys, place) if scan else []
 
 
 def _looking_lines(text: str, keys: Keys, number: int, tasks: range) -> list[LookingLine]:

@@ -83,6 +83,7 @@ class Dialect(IntEnum):
     SEARCHES = 7
     ANALYSIS = 8
     NINTH = 9
+    TENTH = 10
 
 
 class Unanswerable(Exception):

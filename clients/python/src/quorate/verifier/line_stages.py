@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from .encoding import Fault, demand, encode
 from .scans import (
+    CUT_BY_WORK_SINCE,
     LONG_SCAN_TASKS,
     NEAR_POSITIONS_MAX,
     TASK_POSITIONS_MAX,
@@ -28,6 +29,11 @@ REQUESTS_MAX = 64
 POSITIONS_MAX = 1 << 60
 _SEARCH_POSITIONS_MAX = 1 << 64
 _TASK_UNITS = 1 << 30
+_INDEPENDENT_TASK_UNITS_MIN = 1 << 27
+_TASK_UNITS_MAX = 1 << 38
+_SQUARE_UNITS = 1 << 20
+_SPREAD_TASKS_MAX = 1 << 14
+_ORDERED_SHARES = 256
 _FIRST_SEARCH_UNITS = 1 << 24
 _SEARCH_TASKS_MIN = 8
 _FIRST_FIND_POSITIONS = 64
@@ -328,12 +334,14 @@ def _stretch(request: Request, first: int, keys: Keys) -> Span:
     units = max(request.position_units, 1)
     task_positions = -(-_TASK_UNITS // units)
     has_far_ends = keys.answers >= _FAR_ENDS_SINCE
-    is_endless = request.is_open or request.positions > (NEAR_POSITIONS_MAX if has_far_ends else POSITIONS_MAX)
+    is_cut_by_work = keys.answers >= CUT_BY_WORK_SINCE
+    is_vast = is_cut_by_work and keys.tasks is None and request.positions * units > _SPREAD_TASKS_MAX * _TASK_UNITS_MAX
+    is_endless = request.is_open or is_vast or request.positions > (NEAR_POSITIONS_MAX if has_far_ends else POSITIONS_MAX)
     growth = tasks_min = 1
     if request.may_end_early and request.form == "find":
         least = _FIRST_FIND_POSITIONS
     elif request.may_end_early and request.passes == "Independent" and is_endless:
-        least = -(-_FIRST_SEARCH_UNITS // units)
+        least = max(-(-_FIRST_SEARCH_UNITS // units), _FIRST_FIND_POSITIONS if is_cut_by_work else 1)
         growth = 3
         tasks_min = _SEARCH_TASKS_MIN
     elif request.may_end_early and request.passes == "RunningSums" and has_far_ends and (keys.tasks or 1) > 1:
@@ -347,10 +355,23 @@ def _stretch(request: Request, first: int, keys: Keys) -> Span:
     length = min(lead_in + counted + max(least, growth * counted), _scanned_positions(request, keys), first + POSITIONS_MAX) - first
     if request.passes == "InOrder":
         length = min(length, TASK_POSITIONS_MAX)
+        if is_cut_by_work:
+            length = min(length, max(-(-_TASK_UNITS_MAX // units), first // _ORDERED_SHARES))
         wanted = 1
+    elif is_cut_by_work:
+        wanted = keys.tasks or max(_tasks_by_work(request, length), tasks_min)
     else:
         wanted = keys.tasks or min(max(-(-length // task_positions), tasks_min), LONG_SCAN_TASKS)
     return Span(request, first, first + length - 1, min(-(-length // wanted), TASK_POSITIONS_MAX))
+
+
+def _tasks_by_work(request: Request, length: int) -> int:
+    """Return the number of tasks for a stretch of this length."""
+    units = max(request.position_units, 1)
+    work = length * units
+    least_positions = -(-(_INDEPENDENT_TASK_UNITS_MIN if request.passes == "Independent" else _TASK_UNITS) // units)
+    spread = min(math.isqrt(work // _SQUARE_UNITS), _SPREAD_TASKS_MAX, -(-length // least_positions))
+    return min(max(spread, -(-work // _TASK_UNITS_MAX)), _STAGE_TASKS_MAX)
 
 
 def _fitting(starts: list[Any]) -> int:

@@ -17,6 +17,7 @@ from .grammar import (
     Unanswerable,
     Variable,
 )
+from .scan_words import ValueCost, may_be_sieved, value_cost
 from .series import Task, wide
 from .tokens import require
 
@@ -30,10 +31,14 @@ _COUNTED_POSITIONS_MAX = 1 << 60
 _SIZES_MIN = {"count": 1, "product": 1 << 22, **dict.fromkeys(["sum", "min", "max", *STOPPING_REDUCERS], 1 << 14)}
 _POSITION_POINTS_MAX = 1 << 20
 _SMALL_VALUE_MAX = 1 << 12
-_SIEVED_FUNCTIONS = frozenset(
-    ["is_prime", "next_prime", "previous_prime", "totient", "sigma", "divisor_count", "moebius", "omega", "big_omega"]
-)
 _CROWDED_JOB_TASKS = 1 << 20
+CUT_BY_WORK_SINCE = 10
+"""The first version of answers in which the work of a long scan decides its tasks."""
+_MEASURED_EXPRESSIONS_MAX = 256
+_SHORT_POINTS_MAX = 1 << 30
+_COSTLY_TASKS = 32
+_COSTLY_POSITIONS_MIN = 128
+_COSTLY_POSITIONS_MAX = 1 << 14
 _MIRRORED = str.maketrans("<>", "><")
 
 
@@ -49,6 +54,13 @@ class Keys(NamedTuple):
     """The version of answers."""
 
 
+class Place(NamedTuple):
+    """What a job has before one of its lines."""
+
+    earlier_tasks: int
+    earlier_expressions: int
+
+
 class Scan(NamedTuple):
     """A statement that is cut into tasks from its text alone."""
 
@@ -56,6 +68,8 @@ class Scan(NamedTuple):
     form: str
     """`for`, `find`, or the name of its reducer."""
     variables: list[str]
+    size: float
+    """An estimate of its number of points."""
     roundings: tuple[str, ...] = ()
     """The statements for the floor and the ceiling of the value that it is compared with."""
     comparison: str | None = None
@@ -82,7 +96,7 @@ def scan_of(text: str, dialect: Dialect) -> Scan | None:
         if has_far_ends and _positions(sides) > (NEAR_POSITIONS_MAX if head.search == "for" else _COUNTED_POSITIONS_MAX):
             return None
         is_static = not has_searches or _is_static(head.header, parser.reducers(), known)
-        return Scan(sides, head.search, [variable.name for variable in head.header]) if is_static else None
+        return Scan(sides, head.search, [variable.name for variable in head.header], _size(head.header, known)) if is_static else None
     if body.sides is None:
         return _shared_reducer(body, head, known, has_searches=has_searches)
     left, right = body.sides
@@ -105,11 +119,11 @@ def is_whole_reducer(text: str, name: str, dialect: Dialect) -> bool:
 
 
 def is_whole_statement(text: str, form: str, variables: list[str], dialect: Dialect) -> bool:
-    """Say whether a statement is a `for`, a `find` or a whole `count`, of this form and with these variables."""
+    """Say whether a statement is a `for`, a `find` or a whole reducer, of this form and with these variables."""
     parser = Parser(text, {}, dialect)
     head = parser.head()
-    count = _reducer_of(parser.body(head), "count")
-    own_form, header = (count.name, count.header) if count else (head.search, head.header)
+    reducer = _reducer_of(parser.body(head), *(_SIZES_MIN if dialect >= Dialect.TENTH else ["count"]))
+    own_form, header = (reducer.name, reducer.header) if reducer else (head.search, head.header)
     return own_form == form and [variable.name for variable in header if not variable.is_carried] == variables
 
 
@@ -165,7 +179,7 @@ def _shared_reducer(term: Term, head: Head, known: list[Folded], *, has_searches
         and (name not in STOPPING_REDUCERS or _positions(sides) <= NEAR_POSITIONS_MAX)
         and (body.is_truth or is_integer(body, header, head.constants, known))
     )
-    return Scan(sides, name, [variable.name for variable in header]) if is_shared and sides else None
+    return Scan(sides, name, [variable.name for variable in header], size) if is_shared and sides else None
 
 
 def _is_static(header: list[Variable], inner: frozenset[str], known: list[Folded]) -> bool:
@@ -200,7 +214,7 @@ def _is_scan(text: str, dialect: Dialect) -> bool:
         return False
 
 
-def _wanted_tasks(text: str, scan: Scan, weighted_positions: int, dialect: Dialect) -> int:
+def _tasks_by_length(text: str, scan: Scan, weighted_positions: int, dialect: Dialect) -> int:
     def tasks_of(length: int) -> int:
         return -(-weighted_positions // length)
 
@@ -209,20 +223,38 @@ def _wanted_tasks(text: str, scan: Scan, weighted_positions: int, dialect: Diale
         return max(tasks_of(1 << 10), 16)
     if "iterate" in words or "steps" in words:
         return max(tasks_of(1 << 18), 16)
-    if dialect >= Dialect.SEARCHES and not _SIEVED_FUNCTIONS.isdisjoint(words):
+    if dialect >= Dialect.SEARCHES and may_be_sieved(words):
         return max(min(tasks_of(1 << 18), 16), tasks_of(1 << 26 if "is_prime" in words else 1 << 22))
     return tasks_of(1 << 18)
 
 
-def scan_tasks(text: str, scan: Scan, keys: Keys, earlier_tasks: int) -> list[Task]:
-    """Make the tasks of a scan, without their version. There are none if its compared value cannot be rounded."""
+def _is_long(text: str, scan: Scan, keys: Keys) -> bool:
+    """Say whether the workers measure a scan, and request it."""
     positions = _positions(scan.sides)
+    weighted_positions = positions * keys.work
+    is_much = (
+        _tasks_by_length(text, scan, weighted_positions, keys.dialect) > LONG_SCAN_TASKS
+        or scan.size > _SHORT_POINTS_MAX
+        or (weighted_positions > _COSTLY_POSITIONS_MAX and value_cost(text) != ValueCost.LOW)
+    )
+    return is_much and scan.form != "product" and LONG_SCAN_TASKS < positions <= _COUNTED_POSITIONS_MAX
+
+
+def scan_tasks(text: str, scan: Scan, keys: Keys, place: Place) -> list[Task]:
+    """Make the tasks of a scan, without their version. There are none if it is long, or if its compared value cannot be rounded."""
+    positions = _positions(scan.sides)
+    earlier_tasks = place.earlier_tasks
     if keys.tasks is not None:
         wanted = keys.tasks
     elif earlier_tasks >= _CROWDED_JOB_TASKS:
         wanted = 1
     else:
-        wanted = min(_wanted_tasks(text, scan, positions * keys.work, keys.dialect), LONG_SCAN_TASKS)
+        wanted = min(_tasks_by_length(text, scan, positions * keys.work, keys.dialect), LONG_SCAN_TASKS)
+        if keys.answers >= CUT_BY_WORK_SINCE and place.earlier_expressions < _MEASURED_EXPRESSIONS_MAX:
+            if _is_long(text, scan, keys):
+                return []
+            if positions * keys.work >= _COSTLY_POSITIONS_MIN and value_cost(text) == ValueCost.HIGH:
+                wanted = max(wanted, _COSTLY_TASKS)
     wanted = max(wanted, -(-positions // TASK_POSITIONS_MAX))
     demand(earlier_tasks + min(wanted, positions) <= TASKS_MAX, f"this verifier takes at most {TASKS_MAX} tasks")
     if not all(_is_scan(rounding, keys.dialect) for rounding in scan.roundings):

@@ -15,6 +15,7 @@
 
 mod batched_range;
 mod integers;
+mod long_scan;
 pub(crate) mod real_value;
 mod residue;
 pub(crate) mod work_forecast;
@@ -106,6 +107,11 @@ struct Line<'l> {
 
 impl<'l> Line<'l> {
     fn answer(self, statement: &Statement) -> Result<Answer, EvalStop> {
+        if let Some(source) = self.source
+            && let Some(request) = self.long_request(source)?
+        {
+            return Ok(Answer::Needs(Box::new(request)));
+        }
         match statement {
             Statement::Plain(expression) => match self.plain(expression) {
                 Err(EvalStop::Refused(first)) => {

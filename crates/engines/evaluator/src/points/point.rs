@@ -16,7 +16,7 @@ use wire::limits::{CARRIED_BITS_MAX, RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX}
 use self::{raised_budgets::KnownSamples, values::VariableCode};
 pub(crate) use self::{
     raised_budgets::sampled_offset,
-    trials::{EXACT_POINT_UNITS, ROUTINE_SPEEDUP, SumsRead, UNREAD_TERM_UNITS_MAX},
+    trials::{EXACT_POINT_UNITS, GUESSED_SUM, PointTrial, ROUTINE_SPEEDUP, SumsRead, UNREAD_TERM_UNITS_MAX},
     values::VariableValues,
 };
 use crate::{

@@ -86,6 +86,12 @@ impl Version {
         self >= Self::Ninth
     }
 
+    /// In versions 1 to 9 a scan has at most 200 tasks unless it is very long, and a scan that its text determines is never
+    /// requested.
+    pub(crate) fn cuts_by_work(self) -> bool {
+        self >= Self::Tenth
+    }
+
     /// Returns those of a task's formulas that this version has. Versions 1 to 8 lack the second formulas of e, Catalan's
     /// constant and the lemniscate constant.
     #[must_use]

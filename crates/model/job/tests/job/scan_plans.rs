@@ -44,19 +44,60 @@ fn texts(plan: &Plan, index: u64) -> Vec<String> {
     }
 }
 
+fn ninth_plan(lines: &str) -> Plan {
+    Plan::with_version(&file_job(""), Some(Arc::from(lines)), Version::Ninth).expect("valid")
+}
+
 #[test]
-fn a_long_scan_has_hundreds_of_tasks_and_a_short_one_few() {
+fn a_long_scan_is_left_to_the_workers_where_version_9_has_at_most_200_tasks() {
+    for (line, released_tasks) in [
+        ("for n in 1..=10^8: n > 0", 200),
+        ("for n in 1..=200 * 2^40: n > 0", 200),
+        ("find n in 1..=1000 * 2^40: n > 0", 1000),
+        ("for n in 1..=10^10 if is_prime(n): n > 0", 150),
+        ("exists(n in 1..=10^12: n < 0)", 200),
+        ("count(n in 1..=10^12: n > 0) > pi", 202),
+        ("count(a in 1..=10^5, b in 1..=a: a > b)", 98),
+        ("find p in 5..=20000 if is_prime(p): ((p - 1)! + 1) % p^2 == 0", 1),
+        ("for n in 1..=20000: 2^n > n", 1),
+    ] {
+        let plan = plan("", line);
+        assert!(matches!(plan.task(0), Some(Task::Expressions(_))) && plan.may_usually_grow(), "{line}");
+        assert_eq!((plan.tasks(), ninth_plan(line).tasks()), (1, released_tasks), "{line}");
+    }
+}
+
+#[test]
+fn a_short_scan_is_shared_at_once_if_its_values_may_be_costly() {
+    for (line, tasks) in [
+        ("find p in 9000..=9700 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1", 32),
+        ("find n in 2001..=2320: is_prime(3*2^n + 1)", 32),
+        ("find b in 1..=320: is_prime(b^256 + 1)", 32),
+        ("find n in 1..=320: is_prime(n! + 1)", 32),
+        ("count(n in 1..=320: sigma(1_000_000_000_000_000_000_000_000 + n) % 2 == 1)", 32),
+        ("for n in 1..=320: zeta(1 + 1/n) > n", 32),
+        ("find n in 1..=100: is_prime(2^n - 1)", 1),
+        ("let m(p) = 2^p - 1: find p in 1..=320: is_prime(m(p))", 32),
+        ("for n in 1..=320: 2^n > n", 1),
+        ("for n in 5..=320: is_prime(n) or (n - 1)! % n == 0", 1),
+        ("find n in 2^64..=2^64 + 320: is_prime(n^2 + (-1)^n) and n != 5", 1),
+    ] {
+        let plan = plan("", line);
+        assert!(!plan.may_usually_grow(), "{line}");
+        assert_eq!((plan.tasks(), ninth_plan(line).tasks()), (tasks, 1), "{line}");
+    }
+}
+
+#[test]
+fn a_scan_that_is_cut_from_its_text_gets_tasks_for_its_length() {
     for (keys, line, tasks) in [
         ("", "for n in 1..=1000: n > 0", 1),
         ("", "for n in 1..=10^6: n > 0", 4),
-        ("", "for n in 1..=10^12: n > 0", 200),
-        ("", "find n in 1..=1000 * 2^40: n > 0", 1000),
-        ("", "for n in 1..=200 * 2^40: n > 0", 200),
+        ("", "for n in 1..=200 * 2^18: n > 0", 200),
         ("", "for n in 0..=200 * 2^40: n > 0", 1),
-        ("", "for n in 1..=10^8: n > 0", 200),
         ("", "for n in 1..=10^8: totient(n) > 0", 24),
-        ("", "for n in 1..=10^10 if is_prime(n): n > 0", 150),
-        ("", "exists(n in 1..=10^12: n < 0)", 200),
+        ("", "for n in 1..=10^9 if is_prime(n): n > 0", 16),
+        ("", "product(n in 1..=10^12: 1)", 200),
         ("", "exists(n in 1..=10^30: n < 0)", 1),
         ("", "for a in 1..=100, b in a..=10^5: a < b", 15),
         ("", "for a in 1..=3: sum(k in 1..=10^6: k) > a", 3),
@@ -131,7 +172,8 @@ fn a_line_that_needs_version_8_is_never_planned_for_an_earlier_one() {
 fn a_list_with_very_many_tasks_spreads_its_later_ranges_no_further() {
     let lines = "for n in 1..=10^9: n > 0\n".repeat(6000);
     let plan = plan("", &lines);
-    assert_eq!(plan.tasks(), 5243 * 200 + 757);
+    // The first 256 lines share one batch.
+    assert_eq!(plan.tasks(), 1 + 5243 * 200 + 501);
     let last = scan_task(&plan, plan.tasks() - 1);
     assert_eq!(last.first..=last.last, 0..=999_999_999);
 }
@@ -251,7 +293,8 @@ proptest! {
     ) {
         let positions = (1 << bits) + more;
         let keys = tasks.map(|tasks| format!("tasks = {tasks}")).unwrap_or_default();
-        let plan = plan(&keys, &format!("find n in -2^126 - 2^126..-2^126 - 2^126 + {positions}: n < 0"));
+        let line = format!("find n in -2^126 - 2^126..-2^126 - 2^126 + {positions}: n < 0");
+        let plan = if tasks.is_some() { plan(&keys, &line) } else { ninth_plan(&line) };
         let mut next = 0;
         for task in (0..plan.tasks()).map(|index| scan_task(&plan, index)) {
             prop_assert!(task.checked_scan().is_some() && task.last - task.first < TASK_SCAN_VALUES_MAX.into());

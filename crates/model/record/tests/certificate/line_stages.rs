@@ -12,7 +12,7 @@ use job::{
     expressions::{
         Answer, Batch, BlockEnd, CarriedValue, Checksum, KnownScan, LineAction, LineStage, LineStep, Refusal,
         RefusalKind, ScanPass, ScanRequest, ScanSummary, ScanTask, ScanValue, ScannedBlock, ScannedBlocks,
-        SignedBytes, Uncertainty, UnsettledPoints, ValueTotal,
+        SignedBytes, Uncertainty, UnsettledPoints, ValueTotal, is_long_scan,
     },
     outcome::Outcome,
     plan::{Plan, ResultAssembler},
@@ -48,7 +48,7 @@ const DIVISION: &str = "//";
 const LAST_VALUE: i128 = 10_000;
 /// The invented hits and counterexamples are the multiples of this.
 const HIT: i128 = 5000;
-/// A task then has 1024 positions.
+/// A task with carried values then has 1024 positions.
 const POSITION_UNITS: u64 = 1 << 20;
 
 fn signed(value: i128) -> SignedBytes {
@@ -64,14 +64,16 @@ pub(crate) struct Workers {
     pub(crate) padding: usize,
     /// They cannot compute the points of the task that has this position.
     pub(crate) failing_position: Option<u128>,
+    /// Replaces [`POSITION_UNITS`].
+    pub(crate) position_units: Option<u64>,
 }
 
 impl Workers {
     fn outcome(self, task: &Task) -> Option<Outcome> {
         match task {
-            Task::Expressions(batch) => {
-                Some(Outcome::Answers(batch.expressions.iter().map(|text| answer(text, batch)).collect()))
-            }
+            Task::Expressions(batch) => Some(Outcome::Answers(
+                batch.expressions.iter().map(|text| answer(text, batch, self)).collect(),
+            )),
             Task::Scan(task) => {
                 let fails = self.failing_position.is_some_and(|at| (task.first..=task.last).contains(&at));
                 (!fails || task.sums_terms()).then(|| Outcome::Scan(self.scanned(task)))
@@ -159,9 +161,10 @@ fn enclosure(goal: Goal, seed: i128) -> ScanValue {
 }
 
 /// Requests each outermost scan of a line in turn. The answer after them shows where the last one has ended.
-fn answer(text: &str, batch: &Batch) -> Answer {
+fn answer(text: &str, batch: &Batch, workers: Workers) -> Answer {
     let source = ScanSource::parse(text).expect("a statement");
-    let headers: Vec<Option<u32>> = if text.starts_with("for") || text.starts_with("find") {
+    let is_long = is_long_scan(text, batch.answers.dialect(), batch.work);
+    let headers: Vec<Option<u32>> = if text.starts_with("for") || text.starts_with("find") || is_long {
         vec![None]
     } else {
         let outermost = source.sites().into_iter().filter(|site| site.is_outermost);
@@ -191,7 +194,7 @@ fn answer(text: &str, batch: &Batch) -> Answer {
         hulls: 0,
         is_open: is_open || is_shortened,
         lead_in: if text == MERTENS { 2999 } else { 0 },
-        position_units: POSITION_UNITS,
+        position_units: workers.position_units.unwrap_or(POSITION_UNITS),
         summary,
     }))
 }
@@ -452,6 +455,63 @@ fn an_open_search_doubles_and_a_closed_one_skips_its_lead_in() {
     );
     assert_eq!(spans(MERTENS), "terms 0..=3017, points 2012..=4022, points 4023..=5046");
     assert_eq!(spans(TWO_SUMS), "points 0..=9999, resume 1, points 0..=9999, resume 2");
+}
+
+/// Returns the number of tasks of each step that scans points, and the positions of its first task.
+fn cuts(plan: &Plan) -> Vec<(u128, u128)> {
+    let cut = |action: &LineAction| {
+        let LineAction::Points(span, _) = action else { return None };
+        let task_positions = u128::from(span.task_positions);
+        Some(((span.last - span.first + 1).div_ceil(task_positions), task_positions))
+    };
+    actions(plan).filter_map(cut).collect()
+}
+
+#[test]
+fn the_work_of_a_scan_decides_its_tasks() {
+    const SECOND: u128 = 1_000_000_000;
+    let first_cut = |keys: &str, units: u128| {
+        let workers = Workers { position_units: u64::try_from(units).ok(), ..Workers::default() };
+        let mut job = GrowingJob::begin(keys, "1 + sum(n in 1..=10^4: n)", workers);
+        job.extend(job.next_steps().expect("a step"));
+        cuts(&job.scenario.plan)[0]
+    };
+    assert_eq!(first_cut("", 1000), (1, 10_000));
+    let (tasks, _) = first_cut("", 3600 * SECOND / 10_000);
+    assert!((1000..2000).contains(&tasks), "an hour has {tasks} tasks");
+    assert_eq!(first_cut("", 600 * SECOND), (10_000, 1));
+    assert_eq!(first_cut("tasks = 8", 600 * SECOND), (8, 1250));
+
+    // These are three years.
+    let workers = Workers { position_units: Some(1), ..Workers::default() };
+    let mut job = GrowingJob::begin("", "sum(n in 1..=10^17: n)", workers);
+    job.extend(job.next_steps().expect("a step"));
+    assert!(cuts(&job.scenario.plan)[0].1 < 900 * SECOND);
+}
+
+#[test]
+fn the_stages_of_an_endless_search_have_ever_more_tasks() {
+    let workers = Workers { position_units: Some(1 << 30), ..Workers::default() };
+    let plan = GrowingJob::begin("", OPEN_ALL, workers).scenario.plan;
+    let tasks: Vec<u128> = cuts(&computed_alone(&plan, workers).1).iter().map(|(tasks, _)| *tasks).collect();
+    assert_eq!(tasks, [64, 192, 768, 1536, 3072]);
+}
+
+#[test]
+#[ignore = "ci: needs Python"]
+fn both_verifiers_cut_by_the_work_alike() {
+    // This is so much work that it grows in stages.
+    let vast = "all(n in 1..=10^17: n < 5000)";
+    for (units, lines) in [
+        (1, "max(n in 1..=10^9: n)\nexists(n in 1..=10^9: n < 0)"),
+        (3 << 14, "sum(n in 1..=10^9: n)\nfor n in 1..=10^9: n > 0"),
+        (1 << 17, vast),
+        (1 << 27, RECURRENCE),
+    ] {
+        let workers = Workers { position_units: Some(units), ..Workers::default() };
+        let answers = GrowingJob::begin("", lines, workers).answers(JobState::Reconciled);
+        assert!(answers.iter().all(|answer| !answer.starts_with("undecided")), "{answers:?}");
+    }
 }
 
 /// Python would take minutes to hash these outcomes.

@@ -51,6 +51,10 @@ const LISTS: &[&str] = &[
     "find n in 1 .. 9999 : hypergeometric ( [ 1 , n ] , [ ] , 1 / 2 ) > 2 \n find n in 1 .. 9999 : hypergeometric ( [ ] , [ sum ( k in 1 .. n : k ) ] , 1 ) > 2",
     "for n in 1 .. 9 : carlson_rf ( 1 , 2 , n ) + carlson_rd ( 1 , 2 , n ) + carlson_rj ( 1 , 2 , 3 , n ) > elliptic_k ( 0 ) * elliptic_e ( 0 ) \n im ( conj ( jacobi_theta ( 3 , 0 , i ) / dedekind_eta ( i ) ) ) < bessel_j ( 0 , asinh ( 1 ) )",
     "for n in 1 .. 9 : n * lemniscate > golden-ratio - golden_ratio \n count ( n in 1 .. 9 : n > euler-gamma ) > sqrt2 \n sum ( k in 1 .. 10 ^ 5 : sqrt2 )",
+    "find n in 1 ..= 300 : is_prime ( 3 * 2 ^ n + 1 ) \n find n in 1 ..= 127 : is_prime ( n ! + 1 ) \n for n in 1 ..= 16385 : 2 ^ n != 0 \n for n in 1 ..= 16384 : fib ( n ) != 0 \n for n in 1 .. 999 : zeta ( n ) > 1",
+    "for n in 1 .. 999 : is_prime ( n ^ 20 + 2 ^ 80 + ( - 1 ) ^ n ) \n for n in 1 .. 999 : is_prime ( n ^ 21 ) \n for n in 1 .. 999 : powmod ( n , 2 ^ 2 ^ 3 , 9 ) != 7 \n for n in 1 .. 999 : sigma ( 1000000000000000000000000 + n ) > 0",
+    "let m ( p ) = 2 ^ p - 1 \n find p in 1 .. 999 : is_prime ( m ( p ) ) \n for n in 1 .. 999 : is_prime ( ( n ) ) or n ! > 0 \n for n in 1 .. 999 : is_prime ( ( n ) + n ! )",
+    "count ( a in 1 ..= 10 ^ 5 , b in 1 ..= a : a > b ) > e \n product ( k in 1 ..= 10 ^ 9 : 1 ) \n for n in 1 ..= 2 ^ 30 if is_prime ( n ) : n > 0 \n for n in 0 ..= 2 ^ 30 if is_prime ( n ) : n > 0",
     "let golden = 9 \n let ratio = 2 \n let sqrt2 = 3 \n sum ( lemniscate in 1 .. 10 ^ 5 : lemniscate * sqrt2 + golden-ratio )",
 ];
 
@@ -102,7 +106,7 @@ fn of_invalid_job(text: &str, lines: &str, answers: Version) -> JobScenario {
 }
 
 #[test]
-fn the_certificate_of_a_trillion_values_is_shorter_than_a_megabyte() {
+fn the_certificate_of_200_long_tasks_is_shorter_than_a_megabyte() {
     for statement in
         ["for n in 1..=10^12: n > 0", "count(n in 1..=10^12: n > 0)", "find n in 1..=10^12: n > 0"]
     {
@@ -120,6 +124,7 @@ fn python_derives_the_tasks_of_scans() {
         for keys in ["", "work = 7\nhits = 3\nagree_digits = 9", "tasks = 3\nbatch = 1"] {
             assert!(assert_judged_alike(keys, lines, Version::NEWEST), "{lines}");
         }
+        assert_judged_alike("", lines, Version::Ninth);
         assert_judged_alike("", lines, Version::Eighth);
         assert_judged_alike("", lines, Version::Seventh);
         assert_judged_alike("", lines, Version::Sixth);
@@ -180,6 +185,7 @@ fn python_follows_the_limits_of_a_plan() {
         ("", "count(n in 1..=10^22: n > 0)".to_owned(), false),
         ("", "for n in 1..=2^127: n > 0".to_owned(), true),
         ("", "for n in -2^200..=1: n > 0".to_owned(), false),
+        ("", format!("{}{}", "1\n".repeat(255), "for n in 1..=10^9: n > 0\n".repeat(2)), true),
         ("", "let a = 1".to_owned(), false),
         ("", "let a = 1\n(a < 2) + 1".to_owned(), false),
         ("", "\u{1c}1".to_owned(), false),

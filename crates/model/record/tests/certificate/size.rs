@@ -3,7 +3,6 @@
 use expression::Goal;
 use job::{
     answers::Version,
-    ask_job_text,
     expressions::{ScanTask, ScannedBlock, ScannedBlocks},
     outcome::Outcome,
     task::Task,
@@ -13,10 +12,12 @@ use wire::status::JobState;
 
 use super::scenario::{JobScenario, counted, worker};
 
-/// Returns the certificate of a `for`, a `find` or a `count`, in which three workers with long names agree on every
-/// task. It is as long as such a certificate gets: every point is a hit, and the third ballot has its own entry.
+/// Returns the certificate of a `for`, a `find` or a `count` in 200 tasks, on each of which three workers with long names
+/// agree. It is as long as such a certificate gets: every point is a hit, and the third ballot has its own entry.
 pub(crate) fn unanimous_certificate(statement: &str) -> Vec<u8> {
-    let mut scenario = JobScenario::with_version(&ask_job_text(statement), None, Version::NEWEST);
+    let text =
+        format!("name = 'ask'\nkind = 'expressions'\n[expressions]\ntasks = 200\ncheck = ['{statement}']");
+    let mut scenario = JobScenario::with_version(&text, None, Version::NEWEST);
     for index in 0..scenario.plan.tasks() {
         let Task::Scan(task) = scenario.task(index) else { panic!("`{statement}` is no scan") };
         let outcome = Outcome::Scan(all_hits(&task));

@@ -2,8 +2,10 @@
 
 mod beginning;
 mod history;
+mod pace;
 mod reach;
 mod sides;
+mod units;
 
 use arithmetic::control::Control;
 use expression::{Scan, ScanSource};

@@ -17,7 +17,7 @@ use wire::limits::{
     RANGE_VALUE_WORK_UNITS_MAX, REQUESTED_POSITIONS_MAX, TASK_SCAN_VALUES_MAX, WORK_UNITS_MAX,
 };
 
-use super::beginning::Beginning;
+use super::{beginning::Beginning, units};
 use crate::{
     budget::{
         rules::AnswerRules,
@@ -82,9 +82,9 @@ pub(super) fn plan(
     let BoxPlan { sides, hulls, is_open, lead_in, has_refusal, .. } = plan;
     let scan = scan.with_sides(sides, hulls).ok_or_else(malformed)?;
     let position_units = scan.position_units().max(1);
-    let units = positions.saturating_mul(position_units.into());
-    let is_affordable = !is_open && units <= REDUCER_UNITS_MAX * u128::from(rules.work_factor());
-    let request = ScanRequest {
+    let guessed_units = positions.saturating_mul(position_units.into());
+    let is_affordable = !is_open && guessed_units <= REDUCER_UNITS_MAX * u128::from(rules.work_factor());
+    let mut request = ScanRequest {
         header,
         captured,
         sides: scan.box_sides.iter().map(|side| (*side.start(), *side.end())).collect(),
@@ -94,6 +94,9 @@ pub(super) fn plan(
         position_units,
         summary: ScanSummary::of(&scan),
     };
+    if rules.choices.measures_scans {
+        request.position_units = units::measured(&scan, &request, rules, control)?;
+    }
     Ok(PlannedScan { request, is_feasible: !has_refusal && (is_affordable || scan.goal == Goal::Holds) })
 }
 

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The value that a trial assumes for a running sum. It avoids 0 and 1, at which many functions are undefined.
-const GUESSED_SUM: i128 = 3;
+pub(crate) const GUESSED_SUM: i128 = 3;
 /// If a point reads only some running sums, the others are added up too, unless a term takes more work than this.
 pub(crate) const UNREAD_TERM_UNITS_MAX: u64 = 1 << 16;
 /// The cost of exact arithmetic at a point, besides its counted work.
@@ -40,7 +40,9 @@ pub(crate) struct PointTrial {
     /// Includes the free work for counting primes, so it may exceed the budget.
     pub(crate) spent_units: u64,
     /// Whether every number was an integer of 128 bits.
-    has_only_words: bool,
+    pub(crate) has_only_words: bool,
+    /// Whether the scan's gate rejects the point, so that a sieve passes over it.
+    pub(crate) fails_gate: bool,
     pub(crate) coverage: Coverage,
     /// The turns of the last outermost loop.
     pub(crate) turns: u64,
@@ -120,6 +122,7 @@ impl PointEvaluator<'_> {
         point: &[i128],
         carried: &mut Vec<Carried>,
     ) -> Result<PointTrial, Cancelled> {
+        let is_before_gate = matches!(evaluator.evidence(), Evidence::BeforeGate { .. });
         let value = self.tried_value(&mut evaluator, point, carried);
         if let Err(EvalStop::Cancelled(cancelled)) = value {
             return Err(cancelled);
@@ -129,6 +132,7 @@ impl PointEvaluator<'_> {
             value,
             spent_units: evaluator.spent_units() + uncharged_units,
             has_only_words: evaluator.has_only_words(),
+            fails_gate: is_before_gate && matches!(evaluator.evidence(), Evidence::Ignored),
             coverage: evaluator.coverage(),
             turns: evaluator.last_turns(),
         })

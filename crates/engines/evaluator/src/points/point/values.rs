@@ -53,7 +53,7 @@ impl Iterator for VariableValues {
 
 impl VariableValues {
     /// Returns the value at `offset`, counted from 0.
-    pub(super) fn at(&self, offset: u64) -> Option<i128> {
+    pub(crate) fn at(&self, offset: u64) -> Option<i128> {
         match self {
             Self::Range(values) => {
                 values.start().checked_add(offset.into()).filter(|value| values.contains(value))

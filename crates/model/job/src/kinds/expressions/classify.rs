@@ -16,7 +16,7 @@ use wire::limits::{QUICK_EXPRESSION_BYTES_MAX, TASK_BYTES_MAX};
 use super::{
     fault::ExpressionsFault,
     history::RangeLine,
-    scan_cut::ScanCut,
+    scan_cut::{LinePlace, ScanSharing},
     shared_line::{PlanRules, SharedLine},
 };
 
@@ -30,6 +30,8 @@ pub(super) enum ExpressionClass {
     Batched,
     /// It shares a batch, whose outcome may request a scan for it.
     Requesting,
+    /// It shares a batch, whose outcome requests its long scan.
+    Measured { has_kernel: bool },
     /// It shares a batch, and is refused there. The newest version of answers would take it.
     OfLaterVersion,
     /// It has tasks of its own.
@@ -80,11 +82,11 @@ pub(super) fn syntax_fault(error: ParseError, written: &str) -> LineFault {
     (error.span.start, ExpressionsFault::Syntax { message: error.message, excerpt })
 }
 
-/// Parses and classifies one line. `earlier_tasks` is the number of the job's tasks before it.
+/// Parses and classifies one line.
 pub(super) fn classify(
     line: &CompletedLine<'_>,
     rules: PlanRules,
-    earlier_tasks: u32,
+    place: LinePlace,
 ) -> Result<ExpressionClass, LineFault> {
     let text = &*line.statement;
     if text.len() > TASK_BYTES_MAX - TASK_FRAME_BYTES {
@@ -95,9 +97,11 @@ pub(super) fn classify(
     }
     let classified = if rules.answers.has_scans() {
         parse_scan(text, rules.answers.dialect()).map(|scan| match scan {
-            Some(scan) => {
-                Ok(ScanCut::new(text, scan, rules, earlier_tasks)?.map_or(ExpressionClass::Batched, shared))
-            }
+            Some(scan) => Ok(match ScanSharing::of(text, scan, rules, place)? {
+                ScanSharing::Cut(cut) => shared(cut),
+                ScanSharing::Measured { has_kernel } => ExpressionClass::Measured { has_kernel },
+                ScanSharing::Batched => ExpressionClass::Batched,
+            }),
             None => Ok(ExpressionClass::Batched),
         })
     } else {

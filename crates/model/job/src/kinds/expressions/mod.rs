@@ -1,8 +1,8 @@
 //! Implements the job kind `expressions`. Plain expressions are grouped into batches. A `for`, a `find` or a long
 //! reducer is cut into tasks that scan it (`scan_cut.rs`), and their blocks are joined into its answer (`scan_join.rs`).
 //!
-//! If the text alone does not determine such a scan, the line's batch requests it, and the plan grows by stages
-//! (`waiting_lines.rs`).
+//! If the text alone does not determine such a scan, or if the scan is long (`scan_length.rs`), the line's batch requests
+//! it, and the plan grows by stages (`waiting_lines.rs`).
 
 mod amount;
 mod answer;
@@ -31,6 +31,7 @@ mod requested_scan;
 mod scan_cut;
 mod scan_description;
 mod scan_join;
+mod scan_length;
 mod scan_line;
 mod scan_request;
 mod scan_shape;
@@ -42,6 +43,7 @@ mod search_range;
 mod search_view;
 mod settled_prefix;
 mod shared_line;
+mod size_forecast;
 mod source;
 mod split;
 mod stage_tasks;
@@ -71,6 +73,7 @@ pub use line_stage::{LineAction, LineStage, LineStep, RemainingSpan, ScanSpan};
 pub use packed_strings::PackedStrings;
 pub use plan::ExpressionPlan;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
+pub use scan_length::is_long_scan;
 pub use scan_request::{RequestedPart, ScanPass, ScanPasses, ScanRequest, ScanSummary, SharedRequest};
 pub use scan_shape::ShapeFault;
 pub use scan_task::{ScanTask, ScanText};
@@ -79,6 +82,7 @@ pub use scanned::{BlockEnd, BlockExtras, Point, ProbableHits, ScannedBlock, Scan
 pub use search_range::SearchRange;
 pub use search_view::SearchView;
 pub use shared_line::{AGREE_DIGITS_DEFAULT, HITS_DEFAULT, WORK_DEFAULT, budget_growth};
+pub use size_forecast::SizeForecast;
 pub use uncertainty::Uncertainty;
 
 use crate::{

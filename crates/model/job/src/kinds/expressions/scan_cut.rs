@@ -5,32 +5,43 @@
 
 use std::ops::RangeInclusive;
 
-use expression::{ComparedValue, Dialect, Feature, Function, Goal, Scan};
-use wire::limits::{TASK_SCAN_VALUES_MAX, TASKS_MAX};
+use expression::{ComparedValue, Goal, Scan};
+use wire::limits::{STAGE_TASKS_MAX, TASK_SCAN_VALUES_MAX, TASKS_MAX};
 
 use super::{
     fault::ExpressionsFault,
+    scan_length::ScanLength,
     scan_task::{ScanTask, ScanText},
     shared_line::{LONG_SCAN_TASKS, PlanRules},
 };
 
-/// A short scan has a task for this many positions, divided by the job's `work`.
-const TASK_POSITIONS: u128 = 1 << 18;
-/// Replaces [`TASK_POSITIONS`] for a statement with inner ranges. An iteration alone keeps the longer blocks, since
-/// each block ends with mostly idle lanes.
-const NESTED_TASK_POSITIONS: u128 = 1 << 10;
-/// From version 7 on, a statement without loops that may be sieved has only this many tasks of [`TASK_POSITIONS`]. A
-/// sieve takes about a nanosecond for a point, and far longer to begin a block.
-const SHORT_TASKS_MAX: u128 = 16;
-/// Such a statement gets a further task for this many positions.
-const SIEVED_TASK_POSITIONS: u128 = 1 << 22;
-/// Replaces [`SIEVED_TASK_POSITIONS`] if the statement has the word `is_prime`, so that a sieve may reject most points.
-const GATED_TASK_POSITIONS: u128 = 1 << 26;
-/// A statement with loops has at least this many tasks, if it has so many positions.
-const LOOPING_TASKS_MIN: u128 = 16;
 /// Once a job has this many tasks, it is spread well enough, and each further scan gets as few as possible. A list of
 /// millions of ranges thus stays within [`TASKS_MAX`].
 const CROWDED_JOB_TASKS: u32 = 1 << 20;
+/// For the same reasons, only this many first expressions of a job get more tasks for their work.
+const MEASURED_EXPRESSIONS_MAX: u32 = 256;
+
+const _: () = assert!(2 * MEASURED_EXPRESSIONS_MAX as u64 * STAGE_TASKS_MAX < TASKS_MAX);
+
+/// What a job has before one of its lines.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LinePlace {
+    pub(super) earlier_tasks: u32,
+    pub(super) earlier_expressions: u32,
+}
+
+/// How a plan shares a statement that its text determines.
+#[derive(Debug)]
+pub(super) enum ScanSharing {
+    Cut(ScanCut),
+    /// It is long, so its batch requests it.
+    Measured {
+        has_kernel: bool,
+    },
+    /// No task can round its compared value, or it is a far search. So is in every version a `first`, `exists` or `all`
+    /// that is too long for [`LONG_SCAN_TASKS`] tasks.
+    Batched,
+}
 
 /// The tasks of one statement. Those that scan it come first. If it is compared with a value, two more compute the
 /// floor and the ceiling of that value.
@@ -53,19 +64,17 @@ pub(super) enum StatementPart {
     Ceiling,
 }
 
-impl ScanCut {
-    /// Cuts the statement `text`, which has been parsed as `scan`. `earlier_tasks` is the number of the job's tasks
-    /// before it. Returns `None` if no task can round its compared value, so that it belongs in a batch. So does a far
-    /// search, and in every version a `first`, `exists` or `all` that is too long for [`LONG_SCAN_TASKS`] tasks.
-    pub(super) fn new(
+impl ScanSharing {
+    /// The statement `text` has been parsed as `scan`.
+    pub(super) fn of(
         text: &str,
         scan: Scan,
         rules: PlanRules,
-        earlier_tasks: u32,
-    ) -> Result<Option<Self>, ExpressionsFault> {
+        place: LinePlace,
+    ) -> Result<Self, ExpressionsFault> {
         let is_short = |positions| positions <= LONG_SCAN_TASKS * u128::from(TASK_SCAN_VALUES_MAX);
         if scan.is_far() || (scan.search.is_some() && !scan.positions().is_some_and(is_short)) {
-            return Ok(None);
+            return Ok(Self::Batched);
         }
         let too_long = |values| ExpressionsFault::RangeTooLong { values, values_max: TASK_SCAN_VALUES_MAX };
         let positions = scan.positions().ok_or_else(|| too_long("at least 2^128".to_owned()))?;
@@ -75,19 +84,27 @@ impl ScanCut {
         }
         let roundings = scan.compared.as_ref().map(|compared| roundings(text, compared));
         if roundings.iter().flatten().any(|rounding| rounding.scan(rules.answers.dialect()).is_none()) {
-            return Ok(None);
+            return Ok(Self::Batched);
         }
         let statement = ScanText::parsed(text, rules.answers.dialect(), scan);
+        let scan = statement.scan(rules.answers.dialect()).expect("the statement was stored with its scan");
+        let length = ScanLength { statement: &statement, scan, work: rules.work };
+        let is_cut_by_work =
+            rules.answers.cuts_by_work() && place.earlier_expressions < MEASURED_EXPRESSIONS_MAX;
         let wanted = match rules.tasks {
             Some(tasks) => tasks.into(),
-            None if earlier_tasks >= CROWDED_JOB_TASKS => 1,
-            None => default_tasks(positions * u128::from(rules.work), &statement, rules.answers.dialect()),
+            None if place.earlier_tasks >= CROWDED_JOB_TASKS => 1,
+            None if !is_cut_by_work => length.tasks_by_length().min(LONG_SCAN_TASKS),
+            None if length.is_long() => return Ok(Self::Measured { has_kernel: scan.has_kernel() }),
+            None => length.tasks_by_length().max(length.tasks_by_cost()).min(LONG_SCAN_TASKS),
         };
         let task_positions = positions.div_ceil(wanted.max(tasks_min));
         let scanning_tasks = u64::try_from(positions.div_ceil(task_positions)).unwrap_or(u64::MAX);
-        Ok(Some(Self { rules, statement, positions, task_positions, scanning_tasks, roundings }))
+        Ok(Self::Cut(ScanCut { rules, statement, positions, task_positions, scanning_tasks, roundings }))
     }
+}
 
+impl ScanCut {
     pub(super) fn scan(&self) -> &Scan {
         self.statement.scan(self.rules.answers.dialect()).expect("the statement was stored with its scan")
     }
@@ -141,30 +158,4 @@ fn roundings(text: &str, compared: &ComparedValue) -> [ScanText; 2] {
     let variable = "_".repeat(underscores + 1);
     ["floor", "ceil"]
         .map(|rounding| format!("{definitions}sum({variable} in 0..=0: {rounding}({value}))").into())
-}
-
-/// `weighted_positions` is the number of positions times the job's `work`.
-fn default_tasks(weighted_positions: u128, statement: &ScanText, dialect: Dialect) -> u128 {
-    let tasks_of = |task_positions| weighted_positions.div_ceil(task_positions);
-    let wanted = if statement.has_inner_ranges(dialect) {
-        tasks_of(NESTED_TASK_POSITIONS).max(LOOPING_TASKS_MIN)
-    } else if statement.has_loops(dialect) {
-        tasks_of(TASK_POSITIONS).max(LOOPING_TASKS_MIN)
-    } else if dialect.has_feature(Feature::LONG_SIEVED_TASKS)
-        && let Some(task_positions) =
-            statement.words().filter_map(|word| sieved_task_positions(word, dialect)).max()
-    {
-        tasks_of(TASK_POSITIONS).min(SHORT_TASKS_MAX).max(tasks_of(task_positions))
-    } else {
-        tasks_of(TASK_POSITIONS)
-    };
-    wanted.min(LONG_SCAN_TASKS)
-}
-
-/// Returns the length of a long task, if `word` names a function that a sieve may compute.
-fn sieved_task_positions(word: &[u8], dialect: Dialect) -> Option<u128> {
-    if word == b"is_prime" {
-        return Some(GATED_TASK_POSITIONS);
-    }
-    Function::named(word, dialect).any(|function| function.row().is_sieved).then_some(SIEVED_TASK_POSITIONS)
 }

@@ -19,7 +19,7 @@ use crate::{answers::Version, file::quoted};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScanRequest {
     /// The number of the reducer among the statement's headers. `None` stands for the whole statement, which is then a
-    /// `for`, a `find` or a `count`.
+    /// `for`, a `find` or a `count`, or from version 10 on any reducer of integers or truths.
     pub header: Option<u32>,
     /// A value for each variable that the header sees. `None` is a leading `let` that each task evaluates itself.
     pub captured: Vec<Option<ScanValue>>,
@@ -33,7 +33,7 @@ pub struct ScanRequest {
     /// The number of first positions that have no point, and only add terms to running sums. [`ScanPass::Points`] may
     /// leave them out, if the sums come from [`ScanPass::Terms`].
     pub lead_in: u128,
-    /// A rough cost of a position, in units of work. At least 1.
+    /// A rough cost of a position, in units of work. At least 1. From version 10 on, it is measured at a sample of points.
     pub position_units: u64,
     pub summary: ScanSummary,
 }

@@ -33,7 +33,7 @@ pub fn budget_growth(agree_digits: u32, answers: Version) -> u64 {
 pub const WORK_DEFAULT: u32 = 1;
 /// The number of hits that a `find` lists unless the job says otherwise.
 pub const HITS_DEFAULT: u32 = 100;
-/// The number of tasks of a long scan. They keep a large cluster busy, and their certificate stays below a megabyte.
+/// The most tasks that a scan gets for its length alone. Their certificate stays below a megabyte.
 pub(super) const LONG_SCAN_TASKS: u128 = 200;
 
 /// The keys of a job and its version of answers, which together with its lines determine its tasks.

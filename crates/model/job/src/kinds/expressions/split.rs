@@ -14,6 +14,7 @@ use wire::limits::{
 use super::{
     classify::{ExpressionClass, LineFault, classify, is_endless, is_quick, syntax_fault},
     fault::ExpressionsFault,
+    scan_cut::LinePlace,
     shared_line::{PlanRules, SharedLine},
     source::{ExpressionStore, SourceExpression},
 };
@@ -66,7 +67,7 @@ impl SplitUnit {
 
 /// Lines with at least this number of tasks are cached instead of being parsed for each task. A job may have
 /// millions of shorter ranges, which cost more to cache than to parse again.
-const CACHED_LINE_TASKS_MIN: u32 = 16;
+pub(super) const CACHED_LINE_TASKS_MIN: u32 = 16;
 
 /// The lines of a job, and their units.
 #[derive(Debug)]
@@ -82,6 +83,8 @@ pub(super) struct ExpressionSplit {
     pub(super) has_endless_search: bool,
     /// The batches with a line that may request a scan, by their tasks, ascending.
     requesting_tasks: Vec<u32>,
+    /// The expressions that are long scans, ascending.
+    measured_lines: Vec<u32>,
     /// The first task of each shared line that looks on if it is refused, ascending.
     looking_lines: Vec<u32>,
     definitions: Definitions,
@@ -108,6 +111,7 @@ impl ExpressionSplit {
             needs_later_version: false,
             has_endless_search: false,
             requesting_tasks: Vec::new(),
+            measured_lines: Vec::new(),
             looking_lines: Vec::new(),
             definitions: Definitions::new(rules.answers.dialect()),
             definition_cursors: Vec::new(),
@@ -143,6 +147,11 @@ impl ExpressionSplit {
 
     pub(super) fn has_requesting_line(&self) -> bool {
         !self.requesting_tasks.is_empty()
+    }
+
+    /// Returns whether expression `number`, from 0, is a long scan that its batch requests.
+    pub(super) fn is_measured(&self, number: u32) -> bool {
+        self.measured_lines.binary_search(&number).is_ok()
     }
 
     /// Returns the unit of task `index`, if that is a line that looks on after a refusal.
@@ -226,7 +235,8 @@ impl ExpressionSplit {
         if let Some(cached) = self.cached_lines.get(&unit.first_task) {
             return Some(Arc::clone(cached));
         }
-        match classify(&self.completed(unit).next()?, self.rules, unit.first_task) {
+        let place = LinePlace { earlier_tasks: unit.first_task, earlier_expressions: unit.first_expression };
+        match classify(&self.completed(unit).next()?, self.rules, place) {
             Ok(ExpressionClass::Shared(line)) => Some(line),
             Ok(_) | Err(_) => None,
         }
@@ -298,12 +308,20 @@ impl ExpressionSplitter {
             }
             return Ok(());
         }
-        match classify(&line, *rules, self.tasks)? {
+        let place = LinePlace { earlier_tasks: self.tasks, earlier_expressions: self.expressions };
+        match classify(&line, *rules, place)? {
             ExpressionClass::Batched => self.push_batched(found.cursor, &line.statement),
             ExpressionClass::Requesting => {
                 self.push_batched(found.cursor, &line.statement);
                 self.note_requesting_task();
+                self.split.has_kernel = true;
                 self.split.has_endless_search = self.split.has_endless_search || is_endless(&line.statement);
+            }
+            ExpressionClass::Measured { has_kernel } => {
+                self.push_batched(found.cursor, &line.statement);
+                self.note_requesting_task();
+                self.split.has_kernel |= has_kernel;
+                self.split.measured_lines.push(self.expressions);
             }
             ExpressionClass::OfLaterVersion => {
                 self.push_batched(found.cursor, &line.statement);
@@ -333,7 +351,6 @@ impl ExpressionSplitter {
     /// Notes that the last batch has a line that may request a scan.
     fn note_requesting_task(&mut self) {
         let task = self.tasks - 1;
-        self.split.has_kernel = true;
         if self.split.requesting_tasks.last() != Some(&task) {
             self.split.requesting_tasks.push(task);
         }
