@@ -42,7 +42,9 @@ impl ExpressionPlan {
         });
         let first: Vec<_> = lines
             .take(count)
-            .map(|(unit, number, (written, completed))| forecast(unit, number, written, &completed.statement))
+            .map(|(unit, number, (written, completed))| {
+                forecast(unit, number, written, &completed.statement, split.is_measured(number - 1))
+            })
             .collect();
         let all = split.units.last().map_or(0, |last| last.first_expression + last.expressions());
         let others = u64::from(all).saturating_sub(first.len() as u64);
@@ -64,8 +66,14 @@ impl ExpressionPlan {
     }
 }
 
-/// `completed` is the statement with the definitions that it uses.
-fn forecast(unit: &SplitUnit, expression: u32, written: &str, completed: &str) -> StatementForecast {
+/// `completed` is the statement with the definitions that it uses. `is_measured` says whether it is a long scan.
+fn forecast(
+    unit: &SplitUnit,
+    expression: u32,
+    written: &str,
+    completed: &str,
+    is_measured: bool,
+) -> StatementForecast {
     let statement = quoted(written);
     let mut forecast = StatementForecast {
         expression,
@@ -76,7 +84,7 @@ fn forecast(unit: &SplitUnit, expression: u32, written: &str, completed: &str) -
         notes: Vec::new(),
         gpu_obstacle: None,
     };
-    let scans = match expected_scans(unit, completed) {
+    let scans = match expected_scans(unit, completed, is_measured) {
         Ok(scans) => scans,
         Err(obstacle) => {
             forecast.notes.push(format!("not shared, not sieved and not run on a GPU, since {obstacle}"));
@@ -105,10 +113,13 @@ fn forecast(unit: &SplitUnit, expression: u32, written: &str, completed: &str) -
 }
 
 /// Returns at least one scan, or why the statement has none.
-fn expected_scans(unit: &SplitUnit, completed: &str) -> Result<Vec<ExpectedScan>, String> {
+fn expected_scans(unit: &SplitUnit, completed: &str, is_measured: bool) -> Result<Vec<ExpectedScan>, String> {
     let sharing = sharing_of(completed).map_err(|_| "it is refused as it stands".to_owned())?;
     if let Some(obstacle) = sharing.obstacle {
         return Err(obstacle);
+    }
+    if is_measured {
+        return Ok(sharing.scans.into_iter().map(|scan| ExpectedScan { is_static: false, ..scan }).collect());
     }
     if matches!(unit.kind, UnitKind::Batch(_)) && sharing.scans.iter().any(|expected| expected.is_static) {
         return Err("no task can compute the value that it is compared with".to_owned());
