@@ -22,6 +22,8 @@ const RANK_POINT_UNITS: u64 = 64;
 const RANK_FACTOR_MAX: u64 = 64;
 /// A power of a variable with a greater exponent may be too long for a routine.
 const WIDE_EXPONENT_MAX: u64 = 16;
+/// The same for a power of a constant.
+const CONSTANT_EXPONENT_MAX: u64 = 128;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Pace {
@@ -72,7 +74,7 @@ impl Pace {
             Self::Calls
         } else if sieved.len() > usize::from(scan.gate().is_some()) {
             Self::Sieved
-        } else if may_be_long {
+        } else if may_be_long || !sieved.is_empty() {
             Self::Words
         } else {
             Self::Steps
@@ -112,29 +114,21 @@ fn has_no_routine(step: &PostfixStep) -> bool {
     }
 }
 
-/// Returns whether one of the expression's own steps grows exponentially with a variable, or is a high power of one.
+/// Returns whether one of the expression's own steps may give a number that is too long for a routine.
 fn may_have_long_numbers(expression: &Expression, constants: usize) -> bool {
+    use Function::{Bernoulli, Binomial, Factorial, Fib, Partitions};
     let steps = expression.steps();
-    steps.iter().enumerate().any(|(index, step)| {
-        let grows = matches!(
-            step,
-            PostfixStep::Binary(BinaryOperator::Power)
-                | PostfixStep::Call(
-                    Function::Factorial
-                        | Function::Fib
-                        | Function::Binomial
-                        | Function::Partitions
-                        | Function::Bernoulli
-                )
-        );
-        let varies = |term| degree(term, constants) > 0;
-        grows
-            && match split_last_operand(&steps[..index]) {
-                (before, [PostfixStep::Integer(exponent)]) if step.operands() == 2 => {
-                    *exponent > WIDE_EXPONENT_MAX && varies(split_last_operand(before).1)
-                }
-                (_, last) => varies(last),
-            }
+    steps.iter().enumerate().any(|(index, step)| match step {
+        PostfixStep::Call(Factorial | Fib | Binomial | Partitions | Bernoulli) => true,
+        PostfixStep::Binary(BinaryOperator::Power) => {
+            let (before, exponent) = split_last_operand(&steps[..index]);
+            let base = split_last_operand(before).1;
+            let exponent_max =
+                if degree(base, constants) == 0 { CONSTANT_EXPONENT_MAX } else { WIDE_EXPONENT_MAX };
+            let is_sign = base == [PostfixStep::Integer(1), PostfixStep::Negate];
+            !is_sign && !matches!(exponent, [PostfixStep::Integer(exponent)] if *exponent <= exponent_max)
+        }
+        _ => false,
     })
 }
 
