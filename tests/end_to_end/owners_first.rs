@@ -24,7 +24,7 @@ fn spec(name: &str) -> WorkerSpec<'_> {
 
 /// Submits a job that lasts until the test abandons it.
 fn submit_endless(cluster: &Cluster) {
-    let search = "check = [\"for n in 1..=10^13: n^5 % 30 == n % 30\"]";
+    let search = "tasks = 200\ncheck = [\"for n in 1..=10^13: n^5 % 30 == n % 30\"]";
     let text = format!("name = \"endless\"\nkind = \"expressions\"\n[expressions]\n{search}\n{ALONE}");
     succeeds(&run(cluster.client(&["submit", "--detach"]).arg(cluster.job_file("endless", &text))));
 }

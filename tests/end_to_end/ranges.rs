@@ -33,7 +33,7 @@ fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], 
         WorkerSpec { name: "dan", operator: "dan", misbehave: Some("slow=1h"), ..WorkerSpec::default() };
     let mut doomed: Process = cluster.worker(&stalled);
     let text = format!(
-        "name = \"long\"\nkind = \"expressions\"\n[expressions]\n\
+        "name = \"long\"\nkind = \"expressions\"\n[expressions]\ntasks = 40\n\
          check = [\"for n in 1..={values}: n^5 % 30 == n % 30 and n != {excluded}\"]\n\
          [policy]\nquorum = 2\nreplicas = 2\ndistinct = [\"engine\"]\n"
     );

@@ -11,13 +11,15 @@ use wire::limits::JOBS_OPEN;
 
 use crate::gateway::Gateway;
 
-/// A check that would take years, in tasks of several minutes each.
+/// A check that would take years.
 const ENDLESS: &str = "for n in 1..=10^12: powmod(3, 10^300 + n, 10^300 + 1) >= 0";
 
 fn write_jobs(cluster: &Cluster) {
     let _ = cluster.job_file(
         "big",
-        &format!("name = \"big\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"{ENDLESS}\"]\n"),
+        &format!(
+            "name = \"big\"\nkind = \"expressions\"\n[expressions]\ntasks = 200\ncheck = [\"{ENDLESS}\"]\n"
+        ),
     );
     for (name, decimals) in [("light", 1000), ("heavy", 50_000)] {
         let _ = cluster.job_file(
