@@ -23,9 +23,11 @@ impl LoadedWorkload {
             let reason = format!("{} is a screening itself; give --job an ordinary job", path.display());
             return Err(CommandError::Input(reason));
         }
-        let (workload, packed) = Workload::pack(&path.to_string_lossy(), &job.text, job.file, &job.plan);
+        let plan = job.plan.as_recorded(job.plan.answer_version().for_workloads());
+        let plan = plan.map_err(|errors| CommandError::Input(errors.to_string()))?;
+        let (workload, packed) = Workload::pack(&path.to_string_lossy(), &job.text, job.file, &plan);
         let mut pieces = Arc::into_inner(job.pieces).expect("a job that was just read owns its pieces");
         pieces.extend(packed);
-        Ok(Self { workload, pieces: Arc::new(pieces), uses_cards: Workload::uses_cards(&job.plan) })
+        Ok(Self { workload, pieces: Arc::new(pieces), uses_cards: Workload::uses_cards(&plan) })
     }
 }

@@ -127,6 +127,13 @@ impl Version {
         }
     }
 
+    /// Returns the version in which a screening computes a job of this one. A screening runs no stages, so it needs a
+    /// version that cuts long scans from their text.
+    #[must_use]
+    pub fn for_workloads(self) -> Self {
+        self.min(Self::Ninth)
+    }
+
     /// The version of expressions for a peer that does not know scans.
     pub const BEFORE_SCANS: Self = Self::Second;
 

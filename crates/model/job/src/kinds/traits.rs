@@ -165,8 +165,8 @@ pub(crate) trait WorkKind {
     }
 
     /// Returns the rule by which the plan grows, or `None` if it cannot. `tasks` come from [`WorkKind::plan`].
-    fn growth_rule(&self, _tasks: &dyn TaskList) -> Option<Arc<dyn GrowthRule>> {
-        None
+    fn growth_rule(&self, tasks: &dyn TaskList) -> Option<Arc<dyn GrowthRule>> {
+        tasks.own_growth_rule()
     }
 }
 
@@ -192,6 +192,11 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
     /// Plans the same job under another version of answers. Returns `None` if its kind always gives a job the same
     /// version.
     fn with_version(&self, _answers: Version) -> Option<Result<Arc<dyn TaskList>, JobFileErrors>> {
+        None
+    }
+
+    /// Returns the rule by which the plan grows, if that follows from these tasks alone.
+    fn own_growth_rule(&self) -> Option<Arc<dyn GrowthRule>> {
         None
     }
 

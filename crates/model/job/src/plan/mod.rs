@@ -94,8 +94,10 @@ impl Plan {
             return Ok(plan);
         }
         Ok(match self.tasks.with_version(answer_version) {
-            // A coordinator chooses only an earlier version, under which no such plan grows.
-            Some(tasks) => Self { tasks: tasks?, growth_rule: None, answer_version, ..plan },
+            Some(tasks) => {
+                let tasks = tasks?;
+                Self { growth_rule: tasks.own_growth_rule(), tasks, answer_version, ..plan }
+            }
             None => Self { answer_version, ..plan },
         })
     }

@@ -8,6 +8,7 @@ use job::{
     expressions::ScanTask,
     history::plan_for_version,
     plan::{Plan, ResultAssembler},
+    screening::Workload,
     task::{Task, Weight},
 };
 use proptest::prelude::*;
@@ -65,6 +66,20 @@ fn a_long_scan_is_left_to_the_workers_where_version_9_has_at_most_200_tasks() {
         assert!(matches!(plan.task(0), Some(Task::Expressions(_))) && plan.may_usually_grow(), "{line}");
         assert_eq!((plan.tasks(), ninth_plan(line).tasks()), (1, released_tasks), "{line}");
     }
+}
+
+#[test]
+fn a_client_follows_a_job_that_was_recorded_in_version_9() {
+    let recorded = |lines| plan("", lines).as_recorded(Version::Ninth).expect("valid");
+    assert!(recorded("first(n in 1..: n > 5)").may_usually_grow());
+    assert_eq!(recorded("for n in 1..=10^12: n > 0").tasks(), 200);
+}
+
+#[test]
+fn a_screening_samples_the_points_of_a_long_scan() {
+    let own = plan("", "for n in 1..=10^12: n > 0");
+    let screened = own.as_recorded(own.answer_version().for_workloads()).expect("valid");
+    assert!(Workload::sample(&screened).len() == 200 && Workload::uses_cards(&screened));
 }
 
 #[test]

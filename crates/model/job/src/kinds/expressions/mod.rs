@@ -54,7 +54,7 @@ mod uncertainty;
 mod unfinished_lines;
 mod waiting_lines;
 
-use std::{any::Any, sync::Arc};
+use std::sync::Arc;
 
 use wire::limits::{
     AGREE_DIGITS_MAX, HITS_LISTED_MAX, SCAN_TASKS_REQUESTED_MAX, TASK_EXPRESSIONS_MAX, WORK_FACTOR_MAX,
@@ -90,7 +90,7 @@ use crate::{
     file::{JobFaults, JobFileErrors, JobKeys, Section, TableWriter},
     kinds::{
         Attachment, AttachmentData, NormalizedInput,
-        traits::{BareFileJob, GrowthRule, RepairedJob, Table, TaskList, WorkKind},
+        traits::{BareFileJob, RepairedJob, Table, TaskList, WorkKind},
     },
     policy::TaskMethods,
     value::ValueForm,
@@ -268,10 +268,5 @@ impl WorkKind for Expressions {
 
     fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
         Ok(Arc::new(plan::ExpressionPlan::new(self, file, answers)?))
-    }
-
-    fn growth_rule(&self, tasks: &dyn TaskList) -> Option<Arc<dyn GrowthRule>> {
-        let plan: &plan::ExpressionPlan = (tasks as &dyn Any).downcast_ref()?;
-        plan.split.may_grow().then(|| Arc::new(growth::RequestRule(Arc::clone(&plan.split))) as _)
     }
 }

@@ -9,6 +9,7 @@ use super::{
     amount::{expressions_amount, values_amount},
     batch::{answers_bytes_max, batch_bytes},
     fault::ExpressionsFault,
+    growth::RequestRule,
     line_assembler::LineAssembler,
     open_answer,
     packed_strings::PackedStrings,
@@ -22,7 +23,7 @@ use crate::{
     kinds::{
         Outcome, Task,
         excerpts::around_first_difference,
-        traits::{Assembler, TaskList},
+        traits::{Assembler, GrowthRule, TaskList},
     },
     value::AnsweredLine,
 };
@@ -137,6 +138,10 @@ impl TaskList for ExpressionPlan {
             ExpressionStore::File(text) => Some(Arc::clone(text)),
         };
         Some(Self::new(&self.work, file, answers).map(|plan| Arc::new(plan) as _))
+    }
+
+    fn own_growth_rule(&self) -> Option<Arc<dyn GrowthRule>> {
+        self.split.may_grow().then(|| Arc::new(RequestRule(Arc::clone(&self.split))) as _)
     }
 
     fn needs_later_version(&self) -> bool {
