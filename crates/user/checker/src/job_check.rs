@@ -7,6 +7,7 @@ use client::exit::CommandError;
 use job::{
     JobSpec,
     expressions::{ExpressionPlan, SizeForecast},
+    task::Task,
 };
 use serde_json::{Value, json};
 use user_files::job_file::CheckedJob;
@@ -23,6 +24,8 @@ use crate::kinds::{self, JobForecast, Trial};
 
 pub use crate::kinds::{JobWarning, SingleRun};
 
+const IF_DECIDED_EARLY: &str = "; less if a search is decided early";
+
 /// What a job is likely to cost.
 pub struct JobCheck {
     name: String,
@@ -34,6 +37,8 @@ pub struct JobCheck {
     caveats: TimeCaveats,
     /// Only a list of expressions whose time is estimated has one.
     size: Option<SizeForecast>,
+    /// Whether that size covers the whole range of a search that one point may decide.
+    may_be_smaller: bool,
     forecast: Option<JobForecast>,
     trial: Option<Box<dyn Trial>>,
     warnings: Vec<JobWarning>,
@@ -86,6 +91,8 @@ impl JobCheck {
         match estimate::time(&job.plan, &job.spec.policy) {
             Ok(estimate) => {
                 self.caveats = estimate.caveats;
+                self.may_be_smaller =
+                    self.caveats.may_end_early || estimate.requested.iter().any(Task::may_end_early);
                 let expressions = job.plan.task_list::<ExpressionPlan>();
                 self.size = expressions.map(|plan| plan.size_forecast(&job.spec.policy, &estimate.requested));
                 if let Ok(time) = Duration::try_from_secs_f64(estimate.seconds) {
@@ -111,6 +118,7 @@ impl JobCheck {
             time: ReplicaTime::Unknown { reason: reason.to_owned() },
             caveats: TimeCaveats::default(),
             size: None,
+            may_be_smaller: false,
             forecast: kinds::of(&job.spec.work).forecast(&job.plan),
             trial: None,
             warnings: Vec::new(),
@@ -159,7 +167,7 @@ impl JobCheck {
         let plural = if self.tasks == 1 { "" } else { "s" };
         let trial = self.trial.as_deref().map(Trial::to_text).unwrap_or_default();
         let on = if self.trial.is_some() { "one thread" } else { "the CPU" };
-        let less = if self.caveats.may_end_early { "; less if a search is decided early" } else { "" };
+        let less = if self.caveats.may_end_early { IF_DECIDED_EARLY } else { "" };
         let more = if self.caveats.may_grow { "; more if the workers need further scans" } else { "" };
         let time = match &self.time {
             ReplicaTime::Unknown { reason } => format!("unknown, as {reason}"),
@@ -176,7 +184,8 @@ impl JobCheck {
         let memory = ByteSize(self.memory_bytes);
         let certificate = self.size.map(|size| {
             let tasks = counted(size.tasks, "task");
-            format!("certificate: about {}, for {tasks} in all\n", ByteSize(size.certificate_bytes))
+            let less = if self.may_be_smaller { IF_DECIDED_EARLY } else { "" };
+            format!("certificate: about {}, for {tasks} in all{less}\n", ByteSize(size.certificate_bytes))
         });
         let certificate = certificate.unwrap_or_default();
         format!(

@@ -72,6 +72,7 @@ fn the_units_follow_what_a_task_spends_on_a_position() {
         ("for n in 1..=10^9: max(k in 1..=n: k % 1000) < 1000", 1..100),
         ("for n in 1..=10^12: n^5 % 30 == n % 30", 2..40),
         ("find p in 10^15..=2*10^15 if is_prime(p): powmod(2, p - 1, p^2) == 1", 5..100),
+        ("for n in 2..=10^10: steps(x = n, x > 1, if(x % 2 == 0, x / 2, 3*x + 1)) < 99 * ln(n)", 500..9000),
         ("count(a in 1..=10^5, b in 1..=a: gcd(a, b) == 1)", 100_000..10_000_000),
         ("find n in 1..=10^6: is_prime(10^300 + n)", 10_000..10_000_000),
     ] {

@@ -61,16 +61,17 @@ impl Pace {
             has_linear_variables && !arguments.is_empty() && arguments.iter().copied().all(is_linear)
         };
         let has_short_sides = scan.box_sides.iter().all(|side| i64::try_from(*side.start()).is_ok());
+        let are_all_sieved = sieved.is_empty() || (are_linear(&sieved) && has_short_sides);
+        let has_slow_calls = !are_all_sieved || steps().any(is_slow_call);
         let may_be_long = expressions.iter().any(|expression| may_have_long_numbers(expression, constants));
         if are_linear(&ranks) && ranks.iter().all(|term| has_short_stride(term, constants)) && !may_be_long {
             Self::Ranks
         } else if has_exact_goal || !scan.is_ascending() || steps().any(has_no_routine) {
             Self::Exact
         } else if scan.has_real_terms() && !may_be_long {
-            Self::Balls
-        } else if steps().any(is_slow_call)
-            || !(sieved.is_empty() || (are_linear(&sieved) && has_short_sides))
-        {
+            // The work of a loop or a call may be that of integers, which doubles do not speed up.
+            if has_slow_calls || steps().any(is_loop) { Self::Steps } else { Self::Balls }
+        } else if has_slow_calls {
             Self::Calls
         } else if sieved.len() > usize::from(scan.gate().is_some()) {
             Self::Sieved
@@ -101,7 +102,12 @@ impl Pace {
 }
 
 fn is_slow_call(step: &PostfixStep) -> bool {
-    matches!(step, PostfixStep::Call(function) if matches!(function.row().word_cost, WordCost::ModularPower | WordCost::Order))
+    let PostfixStep::Call(function) = step else { return false };
+    matches!(function.row().word_cost, WordCost::ModularPower | WordCost::Order)
+}
+
+fn is_loop(step: &PostfixStep) -> bool {
+    matches!(step, PostfixStep::Form(form) if matches!(**form, Form::Reduce { .. } | Form::Iterate { .. }))
 }
 
 fn has_no_routine(step: &PostfixStep) -> bool {
