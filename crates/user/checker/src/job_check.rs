@@ -4,11 +4,7 @@ use std::time::Duration;
 
 use cli::byte_size::ByteSize;
 use client::exit::CommandError;
-use job::{
-    JobSpec,
-    expressions::{ExpressionPlan, SizeForecast},
-    task::Task,
-};
+use job::{JobSpec, task::Task};
 use serde_json::{Value, json};
 use user_files::job_file::CheckedJob;
 use wire::{
@@ -20,7 +16,7 @@ use worker::{
     programs::LocalPrograms,
 };
 
-use crate::kinds::{self, JobForecast, Trial};
+use crate::kinds::{self, JobForecast, JobSize, Trial};
 
 pub use crate::kinds::{JobWarning, SingleRun};
 
@@ -36,7 +32,7 @@ pub struct JobCheck {
     time: ReplicaTime,
     caveats: TimeCaveats,
     /// Only a list of expressions whose time is estimated has one.
-    size: Option<SizeForecast>,
+    size: Option<JobSize>,
     /// Whether that size covers the whole range of a search that one point may decide.
     may_be_smaller: bool,
     forecast: Option<JobForecast>,
@@ -93,8 +89,7 @@ impl JobCheck {
                 self.caveats = estimate.caveats;
                 self.may_be_smaller =
                     self.caveats.may_end_early || estimate.requested.iter().any(Task::may_end_early);
-                let expressions = job.plan.task_list::<ExpressionPlan>();
-                self.size = expressions.map(|plan| plan.size_forecast(&job.spec.policy, &estimate.requested));
+                self.size = kinds::of(&job.spec.work).size(&job.plan, &job.spec.policy, &estimate.requested);
                 if let Ok(time) = Duration::try_from_secs_f64(estimate.seconds) {
                     self.time = ReplicaTime::Estimated(time);
                 }

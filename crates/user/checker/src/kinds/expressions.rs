@@ -5,12 +5,14 @@ use std::{borrow::Cow, fmt::Write as _};
 use job::{
     expressions::{ExpressionPlan, Expressions, StatementForecast},
     plan::Plan,
+    policy::Policy,
+    task::Task,
 };
 use serde_json::json;
 use wire::thousands::counted;
 use worker::alone::spot_check::comparison::uncompared_points;
 
-use super::traits::{JobForecast, JobWarning, LocalChecks, Statements};
+use super::traits::{JobForecast, JobSize, JobWarning, LocalChecks, Statements};
 
 /// The number of statements that a check describes.
 const STATEMENTS_SHOWN_MAX: usize = 10;
@@ -31,6 +33,11 @@ impl LocalChecks for Expressions {
 
     fn statements<'p>(&self, plan: &'p Plan) -> Option<Statements<'p>> {
         Some(Box::new(plan.task_list::<ExpressionPlan>()?.statements()))
+    }
+
+    fn size(&self, plan: &Plan, policy: &Policy, requested: &[Task]) -> Option<JobSize> {
+        let size = plan.task_list::<ExpressionPlan>()?.size_forecast(policy, requested);
+        Some(JobSize { tasks: size.tasks, certificate_bytes: size.certificate_bytes })
     }
 
     fn computed_warnings(&self, plan: &Plan) -> Vec<JobWarning> {

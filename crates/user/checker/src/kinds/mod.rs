@@ -11,7 +11,7 @@ use job::Work;
 
 pub use programs::SingleRun;
 pub use traits::JobWarning;
-pub(crate) use traits::{JobForecast, JobPart, LocalChecks, Statements, Trial, WorkerRoom};
+pub(crate) use traits::{JobForecast, JobPart, JobSize, LocalChecks, Statements, Trial, WorkerRoom};
 
 /// Returns the checks of a job's kind.
 pub(crate) fn of(work: &Work) -> &dyn LocalChecks {

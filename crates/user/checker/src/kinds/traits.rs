@@ -12,13 +12,21 @@ use std::{
 };
 
 use client::exit::CommandError;
-use job::plan::Plan;
+use job::{plan::Plan, policy::Policy, task::Task};
 use serde::Serialize;
 use serde_json::Value;
 use user_files::{job_file::CheckedJob, local_pieces::LocalPieces};
 use wire::digest::Digest;
 
 use crate::comparison::Compared;
+
+/// How large a job gets if no search ends early.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct JobSize {
+    /// With those that the job gains while it runs.
+    pub(crate) tasks: u64,
+    pub(crate) certificate_bytes: u64,
+}
 
 /// Implemented by the work of a job. `plan` is always the plan of that work.
 pub(crate) trait LocalChecks {
@@ -39,6 +47,11 @@ pub(crate) trait LocalChecks {
 
     /// Says how the workers will compute the job. It computes nothing.
     fn forecast(&self, _plan: &Plan) -> Option<JobForecast> {
+        None
+    }
+
+    /// Says how large the job gets. `requested` has one task of each scan that the workers are known to request.
+    fn size(&self, _plan: &Plan, _policy: &Policy, _requested: &[Task]) -> Option<JobSize> {
         None
     }
 
