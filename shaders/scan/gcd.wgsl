@@ -98,3 +98,22 @@ fn word_jacobi(top: Word, bottom: Word) -> u32 {
     }
     return select(1u, 2u - 2u * (flips & 1u), word_equal(n, word(1u, 0u)));
 }
+
+// Like `word_jacobi`, which takes over once both operands fit a word.
+fn double_jacobi(top: Double, bottom: Double) -> u32 {
+    var a = top;
+    var n = Double(bottom.low | word(1u, 0u), bottom.high);
+    var flips = 0u;
+    while !word_is_zero(a.high | n.high) && !double_is_zero(a) {
+        turns_taken += 1u;
+        flips ^= double_trailing_zeros(a) & ((word_low(n.low) >> 1u) ^ (word_low(n.low) >> 2u));
+        a = double_odd_part(a);
+        let is_less = double_less(a, n);
+        flips ^= select(0u, (word_low(a.low) & word_low(n.low)) >> 1u, is_less);
+        let smaller = double_select(n, a, is_less);
+        a = double_subtract(double_select(a, n, is_less), smaller);
+        n = smaller;
+    }
+    let symbol = word_jacobi(a.low, n.low);
+    return select(1u, select(symbol, 2u - symbol, (flips & 1u) == 1u), word_is_zero(n.high));
+}

@@ -5,6 +5,12 @@
 // values are small, it leaves out the even ones.
 // A line of a function that factors has a word for each value: the first node of the list of its odd prime factors up to
 // the square root. The nodes follow those words.
+//
+// Only a line of a wide routine has values beyond a word. The generator adds two functions, which call those of
+// `wide_sieve.wgsl` in such a routine:
+//
+//     fn leading_limb(limb: u32, high: Word, prime: SievingPrime) -> u32
+//     fn survivor_passes(n: Double, is_base_two: bool) -> bool
 
 // What a line knows about a value.
 const COMPOSITE: u32 = 0u;
@@ -38,10 +44,10 @@ struct Line {
     tested: u32,
     // The number of nodes that fit.
     nodes: u32,
-    // Each value has at most 32 + 2 digit_bits bits, and each prime at most 32 - digit_bits.
+    // The low word of each value has at most 32 + 2 digit_bits bits, and each prime at most 32 - digit_bits.
     digit_bits: u32,
-    first: Word,
-    stride: Word,
+    first: Double,
+    stride: Double,
 }
 
 // A prime, with floor((2^32 - 1) / value).
@@ -69,6 +75,17 @@ fn piece_word(piece: Piece, line: u32, index: u32) -> u32 {
     return work.words[piece.rest + line * LINE_WORDS + index];
 }
 
+fn piece_double(piece: Piece, line: u32, index: u32) -> Double {
+    let low = word(piece_word(piece, line, index), piece_word(piece, line, index + 1u));
+    return Double(low, word(piece_word(piece, line, index + 2u), piece_word(piece, line, index + 3u)));
+}
+
+// Wraps on overflow.
+fn double_times(a: Double, factor: u32) -> Double {
+    let low = word_multiply_wide(a.low, word(factor, 0u));
+    return Double(low.low, word_add(low.high, word_multiply_low(a.high, word(factor, 0u))));
+}
+
 fn read_line(piece: Piece, number: u32) -> Line {
     var line: Line;
     line.start = piece_word(piece, number, 0u);
@@ -83,12 +100,12 @@ fn read_line(piece: Piece, number: u32) -> Line {
     line.tested = piece_word(piece, number, 9u);
     line.nodes = piece_word(piece, number, 10u);
     line.digit_bits = piece_word(piece, number, 11u);
-    line.first = word(piece_word(piece, number, 12u), piece_word(piece, number, 13u));
-    line.stride = word(piece_word(piece, number, 14u), piece_word(piece, number, 15u));
+    line.first = piece_double(piece, number, 12u);
+    line.stride = piece_double(piece, number, 16u);
     // Offsets count from the first point of the stretch.
     line.origin -= line.direction * piece.skipped;
-    let distance = word_multiply_low(word_shift_right(line.stride, line.halving), word(piece.skipped, 0u));
-    line.first = select(word_subtract(line.first, distance), word_add(line.first, distance), line.direction == 1u);
+    let distance = double_times(double_shift_right(line.stride, line.halving), piece.skipped);
+    line.first = double_select(double_subtract(line.first, distance), double_add(line.first, distance), line.direction == 1u);
     return line;
 }
 
@@ -110,14 +127,15 @@ fn reduced(a: u32, prime: SievingPrime) -> u32 {
     return min(rest, rest - prime.value);
 }
 
-// Splits a value into its two lowest digits, and the rest.
+// Splits a word into its two lowest digits, and the rest.
 fn digits_of_value(a: Word, digit_bits: u32) -> vec3<u32> {
     let mask = (1u << digit_bits) - 1u;
     return vec3<u32>(word_low(a) & mask, (word_low(a) >> digit_bits) & mask, word_low(word_shift_right(a, 2u * digit_bits)));
 }
 
-fn residue(digits: vec3<u32>, digit_bits: u32, prime: SievingPrime) -> u32 {
-    let middle = reduced((reduced(digits.z, prime) << digit_bits) | digits.y, prime);
+// `digits` are those of the value's low word.
+fn residue(digits: vec3<u32>, high: Word, digit_bits: u32, prime: SievingPrime) -> u32 {
+    let middle = reduced((reduced(leading_limb(digits.z, high, prime), prime) << digit_bits) | digits.y, prime);
     return reduced((middle << digit_bits) | digits.x, prime);
 }
 
@@ -163,12 +181,12 @@ fn pattern_bits(prime: u32, pattern: u32, first: u32, position: u32) -> u32 {
 
 // Crosses out the multiples of the primes below 32 a word at a time, in a line with a stride of 2. Returns their sum.
 fn cross_out_patterns(line: Line, local: u32) -> u32 {
-    let digits = digits_of_value(line.first, line.digit_bits);
+    let digits = digits_of_value(line.first.low, line.digit_bits);
     var firsts: array<u32, PATTERNED_PRIMES>;
     var sum = 0u;
     for (var rank = 0u; rank < min(line.primes, PATTERNED_PRIMES); rank += 1u) {
         let prime = sieving_primes[rank];
-        firsts[rank] = multiples_of(prime, residue(digits, line.digit_bits, prime), 2u, true).first;
+        firsts[rank] = multiples_of(prime, residue(digits, line.first.high, line.digit_bits, prime), 2u, true).first;
         sum += prime.value + prime.reciprocal;
     }
     for (var position = local; position < bitmap_words(line.length) && line.primes > 0u; position += WORKGROUP) {
@@ -190,8 +208,8 @@ fn cross_out_patterns(line: Line, local: u32) -> u32 {
 // A small prime has so many multiples that it takes a round of its own. In a later round each invocation has a prime.
 fn cross_out(number: u32, lists_factors: bool, has_short_stride: bool, local: u32) {
     let line = lines[number];
-    let first = digits_of_value(line.first, line.digit_bits);
-    let stride = digits_of_value(line.stride, line.digit_bits);
+    let first = digits_of_value(line.first.low, line.digit_bits);
+    let stride = digits_of_value(line.stride.low, line.digit_bits);
     let rounds = line.shared_primes + (line.primes - line.shared_primes + WORKGROUP - 1u) / WORKGROUP;
     var sum = 0u;
     var round = 0u;
@@ -203,8 +221,9 @@ fn cross_out(number: u32, lists_factors: bool, has_short_stride: bool, local: u3
         let is_shared = round < line.shared_primes;
         let rank = select(line.shared_primes + (round - line.shared_primes) * WORKGROUP + local, round, is_shared);
         let prime = sieving_primes[min(rank, line.primes - 1u)];
-        let stride_residue = select(residue(stride, line.digit_bits, prime), word_low(line.stride), has_short_stride);
-        let multiples = multiples_of(prime, residue(first, line.digit_bits, prime), stride_residue, has_short_stride);
+        let first_residue = residue(first, line.first.high, line.digit_bits, prime);
+        let stride_residue = select(residue(stride, line.stride.high, line.digit_bits, prime), word_low(line.stride.low), has_short_stride);
+        let multiples = multiples_of(prime, first_residue, stride_residue, has_short_stride);
         let has_multiples = rank < line.primes && multiples.first < line.length;
         let step = multiples.step * select(1u, WORKGROUP, is_shared);
         sum += select(0u, prime.value + prime.reciprocal, rank < line.primes && (!is_shared || local == 0u));
@@ -241,20 +260,26 @@ fn close_line(number: u32) -> bool {
     return atomicLoad(&primes_sums[number]) == lines[number].primes_sum;
 }
 
-// Clears the bits of the values that fail the base 2, or else a further base. The whole workgroup calls it.
+// Returns whether n passes the base 2, or else the further bases.
+fn word_survivor_passes(n: Word, is_base_two: bool) -> bool {
+    var passes: bool;
+    if is_base_two {
+        passes = word_passes_base_two(n);
+    } else {
+        passes = word_passes_bases(n, 1u);
+    }
+    return passes;
+}
+
+// Clears the bits of the values that fail the base 2, or else a further base. A line whose values are too large for a proof
+// takes no further base. The whole workgroup calls it.
 fn test_survivors(number: u32, is_base_two: bool, local: u32) {
     let line = lines[number];
-    open_queue(IndexSet(line.start, line.tested, false), local);
+    open_queue(IndexSet(line.start, select(0u, line.tested, is_base_two || line.survivor == PRIME), false), local);
     while queue.left > 0u && steps_taken <= steps_max {
         let index = take_index();
-        let n = word_add(line.first, word_multiply_low(line.stride, word(index, 0u)));
-        var passes: bool;
         load_steps();
-        if is_base_two {
-            passes = word_passes_base_two(n);
-        } else {
-            passes = word_passes_bases(n, 1u);
-        }
+        let passes = survivor_passes(double_add(line.first, double_times(line.stride, index)), is_base_two);
         store_steps();
         if !passes {
             clear_bit(line.start, index);
@@ -304,7 +329,7 @@ fn listed_factor(number: u32, n: Word, previous: u32) -> Factor {
 // The line is a tested one, whose argument grows by 1 from point to point. It reaches beyond the piece on that side.
 fn sieved_gap(number: u32, offset: u32, is_upwards: bool) -> u32 {
     let line = lines[number];
-    let is_known = line.halving == 1u;
+    let is_known = line.halving == 1u && line.survivor == PRIME;
     let place = line.origin + offset;
     let index = select(0u, select(place - 1u, place + 2u, is_upwards) >> 1u, is_known);
     let last = select(0u, bitmap_words(line.length) - 1u, is_upwards);

@@ -111,6 +111,13 @@ fn limb_multiply_high(a: u32, b: u32) -> u32 {
     return a_high * b_high + (first >> 16u) + (second >> 16u);
 }
 
+// Returns a * b + c + d, which fits in a word.
+fn limb_multiply_add(a: u32, b: u32, c: u32, d: u32) -> Word {
+    let partial = a * b + c;
+    let low = partial + d;
+    return Word(low, limb_multiply_high(a, b) + u32(partial < c) + u32(low < d));
+}
+
 fn limb_square(a: u32) -> Word {
     let low = a & 0xffffu;
     let high = a >> 16u;

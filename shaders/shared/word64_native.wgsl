@@ -94,6 +94,11 @@ fn limb_multiply_high(a: u32, b: u32) -> u32 {
     return word_high(limb_product(a, b));
 }
 
+// Returns a * b + c + d, which fits in a word.
+fn limb_multiply_add(a: u32, b: u32, c: u32, d: u32) -> Word {
+    return limb_product(a, b) + u64(c) + u64(d);
+}
+
 fn limb_square(a: u32) -> Word {
     return limb_product(a, a);
 }

@@ -55,6 +55,8 @@ pub enum DeviceDrill {
     WrongOutput(fn(&mut [u32])),
     /// Changes the card's table of primes.
     WrongPrimes(fn(&mut [u32])),
+    /// The driver compiles each shader as if it had the second text in place of the first.
+    WrongCode(&'static str, &'static str),
 }
 
 /// An opened GPU.
@@ -437,6 +439,10 @@ impl Device {
         layout: &wgpu::BindGroupLayout,
     ) -> Result<wgpu::ComputePipeline, GpuError> {
         self.check()?;
+        let source = match self.drill {
+            Some(DeviceDrill::WrongCode(right, wrong)) => source.replace(right, wrong),
+            _ => source,
+        };
         (rules().on_compiling)(true);
         let _call = DriverCall::begin_compilation();
         let compiling = thread::Builder::new()

@@ -81,7 +81,7 @@ pub mod watch;
 pub mod word_arithmetic;
 
 use std::{
-    sync::{Mutex, PoisonError},
+    sync::{Mutex, OnceLock, PoisonError},
     time::Duration,
 };
 
@@ -123,6 +123,8 @@ pub struct GpuEngine {
     residue_paces: Mutex<ResiduePaces>,
     long: LongState,
     scan_kernels: ScanKernels,
+    /// The result of the known-answer tests of wide routines, once one was needed.
+    wide_admission: OnceLock<Result<(), GpuError>>,
     differing: scan::DifferingStatements,
     sampler: Sampler,
     bit_flip: bool,
@@ -179,6 +181,7 @@ impl GpuEngine {
             residue_paces: Mutex::default(),
             long: LongState::default(),
             scan_kernels: ScanKernels::default(),
+            wide_admission: OnceLock::new(),
             differing: scan::DifferingStatements::default(),
             sampler: Sampler::default(),
             bit_flip: false,

@@ -30,11 +30,22 @@ const SUMS: [(&str, i128); 5] = [
     // A gate whose survivors are tested.
     ("sum(n in 10^15..=10^15 + 2^22 if is_prime(n): next_prime(n))", 1_000_000_000_000_000),
     // A screen, and moduli of two words.
-    ("sum(n in 1..=2^22 if n % 5 == 2: powmod(2, n^2, n + 3^70) - fib(n^2) % (n + 3^70))", 1),
+    (
+        "sum(n in 1..=2^22 if n % 5 == 2: powmod(2, n^2, n + 3^70) - fib(n^2) % (n + 3^70) + jacobi(n, 2*n + 3^70))",
+        1,
+    ),
     // A refilled loop.
     ("sum(n in 2..=2^22: steps(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)))", 2),
 ];
 const FACTORS_SUM: (&str, i128) = ("sum(n in 2^21..=2^22: totient(3*n))", 1 << 21);
+/// The sums for wide routines. A card computes them before its first such routine.
+const WIDE_SUMS: [(&str, i128); 3] = [
+    // The least composite number that passes twelve bases, 318,665,857,834,031,151,167,461, lies among these points.
+    ("sum(n in 318665857834031151167400..=2^79 if is_prime(n): n)", 318_665_857_834_031_151_167_400),
+    // Odd and even moduli, on three limbs and on five.
+    ("sum(n in 1..=2^22: powmod(n - 3^30, n^2 + 2^130, n + 3^50) + powmod(3, n^2, n + 3^90))", 1),
+    ("sum(n in 1..=2^22: fib(n^2 + 2^130) % (n + 3^50))", 1),
+];
 /// They make two full pieces, of which a sieve derives the second, and a short one.
 const POINTS: u32 = 650;
 const INVOCATION_POINTS: u32 = 5;
@@ -78,6 +89,16 @@ impl GpuEngine {
             && SUMS.into_iter().all(|(statement, first)| self.check_sum(statement, first).is_ok())
     }
 
+    /// Runs the known-answer tests that `routine` needs beyond those of its family, unless they have run.
+    pub(crate) fn admit_routine(&self, routine: &Routine) -> Result<(), GpuError> {
+        if !routine.is_wide() {
+            return Ok(());
+        }
+        let check =
+            || WIDE_SUMS.into_iter().try_for_each(|(statement, first)| self.check_sum(statement, first));
+        self.wide_admission.get_or_init(|| check().map_err(|error| self.device.fail(error))).clone()
+    }
+
     pub(super) fn check_factor_lists(&self) -> Result<(), GpuError> {
         self.check_sum(FACTORS_SUM.0, FACTORS_SUM.1)
     }
@@ -119,7 +140,7 @@ mod tests {
             ScanShader::generate(&routine, Variant::Base).expect("a shader").source().to_owned()
         };
         assert!(!SUMS.map(source).concat().contains("atomicExchange"), "only one family may depend on it");
-        let sources = SUMS.map(source).concat() + &source(FACTORS_SUM);
+        let sources = SUMS.map(source).concat() + &source(FACTORS_SUM) + &WIDE_SUMS.map(source).concat();
         let templates = [
             include_str!("../../../../shaders/scan/division.wgsl"),
             include_str!("../../../../shaders/scan/double_division.wgsl"),
@@ -129,7 +150,12 @@ mod tests {
             include_str!("../../../../shaders/scan/refilled.wgsl"),
             include_str!("../../../../shaders/scan/sieve.wgsl"),
             include_str!("../../../../shaders/scan/primes.wgsl"),
+            include_str!("../../../../shaders/scan/wide_sieve.wgsl"),
         ];
+        let generic = include_str!("../../../../shaders/scan/wide_modulus.wgsl");
+        for line in generic.lines().filter(|line| line.starts_with("fn ")) {
+            assert!(["_3", "_5"].iter().any(|count| sources.contains(&line.replace("_N", count))), "{line}");
+        }
         for line in
             templates.iter().flat_map(|template| template.lines()).filter(|line| line.starts_with("fn "))
         {

@@ -11,7 +11,7 @@ use job::expressions::Coverage;
 
 use super::{candidates::CandidateMask, divisor::WordDivisor};
 use crate::{
-    routine::{BallOperation, ChecksumKind, EntryPart, NearbyCall, RegisterWidth, SievedCall},
+    routine::{BallOperation, ChecksumKind, EntryPart, NearbyCall, RegisterWidth, SievedCall, WideOperation},
     words::FactorList,
 };
 
@@ -236,6 +236,7 @@ pub(super) enum ScalarOperation {
     FactorialModulo,
     Listed(FactorList),
     Call(Function),
+    Wide(WideOperation),
     Recall {
         read: u16,
         part: EntryPart,

@@ -39,7 +39,7 @@ pub(super) struct PackedLanes {
 
 impl ScalarLanes<'_> {
     pub(super) fn run(self, step: &ScalarStep, packed: &mut PackedLanes) {
-        if step.operands[0].len() > 2 {
+        if step.operands[0].len() > 2 && !matches!(step.operation, ScalarOperation::Wide(_)) {
             return self.run_wide(step);
         }
         match step.operation {
@@ -82,6 +82,7 @@ impl ScalarLanes<'_> {
             ScalarOperation::NextCandidate => {
                 self.map(step, |[latest]| words::call(Function::NextPrime, &[latest]));
             }
+            ScalarOperation::Wide(operation) => self.run_wide_operation(operation, step),
             ScalarOperation::Recall { .. } => unreachable!("the runner reads tables"),
             ScalarOperation::IsSquare => self.map(step, |[value]| Some(i128::from(words::is_square(value)))),
             ScalarOperation::IsPower => self.test_powers(step),

@@ -7,6 +7,8 @@
 //! - A power is computed from the highest exponent bit down, so every intermediate value is a lower power of the base.
 //!   If the result fits, every intermediate value does.
 
+mod operations;
+
 use expression::BinaryOperator;
 use rug::{
     Integer,
@@ -39,6 +41,16 @@ impl FourLimbs {
     pub(super) fn to_integer(self) -> Integer {
         let magnitude = Integer::from_digits(&self.magnitude(), Order::Lsf);
         if self.is_negative() { -magnitude } else { magnitude }
+    }
+
+    #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
+    fn of_i128(value: i128) -> Self {
+        Self([0, 64, 127, 127].map(|shift| (value >> shift).cast_unsigned() as u64))
+    }
+
+    fn to_i128(self) -> Option<i128> {
+        self.fits(RegisterWidth::I128)
+            .then(|| i128::from(self.0[1].cast_signed()) << 64 | i128::from(self.0[0]))
     }
 
     /// Returns a key that sorts as the numbers do.

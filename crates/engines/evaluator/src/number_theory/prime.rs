@@ -14,6 +14,7 @@ mod history;
 mod modular;
 mod probable;
 mod proof;
+pub(crate) mod wide_units;
 mod witnesses;
 
 use job::expressions::{Message, RefusalKind, Words};
@@ -27,13 +28,9 @@ use self::{
 use crate::{
     budget::work::{EvalStop, WorkBudget, integer_bits, linear_units, product_units, refuse, shown},
     choices::PrimalityTest,
-    words::{self, is_prime_u64},
+    words::{self, PROVEN_END, PROVING_BASES, is_prime_u64},
 };
 
-/// Miller-Rabin bases that are deterministic for every odd number below [`DETERMINISTIC_BOUND`].
-const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
-/// The smallest strong pseudoprime to all of [`BASES_WIDE`].
-const DETERMINISTIC_BOUND: u128 = 3_317_044_064_679_887_385_961_981;
 /// Trial division tries the primes below the number's bit length, and below this.
 const TRIAL_END: u64 = 4096;
 /// The quick tests and a proof that needs no ECM cost about this many modular powers.
@@ -141,8 +138,8 @@ fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, Ev
         }
         return is_mersenne_prime(work, n).map(Some);
     }
-    let is_deterministic = *n < DETERMINISTIC_BOUND;
-    for &base in if is_deterministic { &BASES_WIDE[..] } else { &BASES_WIDE[..1] } {
+    let is_deterministic = *n < PROVEN_END;
+    for &base in if is_deterministic { &PROVING_BASES[..] } else { &PROVING_BASES[..1] } {
         charge_test(work, 1, bits)?;
         if !is_strong_probable_prime(work, n, base)? {
             return Ok(Some(false));

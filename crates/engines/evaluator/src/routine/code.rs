@@ -5,7 +5,7 @@ use job::expressions::Coverage;
 use rug::Integer;
 
 use super::{
-    ChecksumKind, EntryPart,
+    ChecksumKind, EntryPart, WideOperation,
     bounds::{IntegerBounds, RegisterWidth},
 };
 use crate::{ball::INTEGER_BITS, words::FactorList};
@@ -90,8 +90,8 @@ pub enum Instruction {
         body: Vec<Instruction>,
         turn_units: u64,
     },
-    /// Counts further units, for the turns that the loop before it has left out. The operand is a natural number below
-    /// 2^63.
+    /// Counts further units: for the turns that the loop before it has left out, or for a wide operation. The operand is a
+    /// natural number below 2^63.
     Spend(Operand),
     /// Absorbs a value into the point's checksum. Never stands in a loop.
     Observe(Operand),
@@ -131,6 +131,7 @@ pub enum Operation {
     /// Defers at least where [`crate::words::call`] returns `None`, but the CPU may go further for `prime_pi` and `prime`.
     /// Its operands and its target fit 128 bits.
     Call(Function),
+    Wide(WideOperation),
     Ball(BallOperation),
     /// One of a number's divisors or prime factors. The operands are the number and an index, and fit 128 bits. Defers
     /// unless the number is a positive word and its list has that index. Only the CPU runs this operation.

@@ -6,6 +6,7 @@ use std::{collections::HashMap, ops::RangeInclusive};
 use expression::{BinaryOperator, Function};
 
 use super::{
+    RegisterWidth, WideOperation,
     code::{Instruction, Operand, Operation, Register, Routine},
     points::PointRun,
 };
@@ -20,6 +21,8 @@ pub struct SievedCall {
     pub target: Register,
     /// `IsPrime`, or a `Call` of a function that [is sieved](expression::function::FunctionRow::is_sieved).
     pub operation: Operation,
+    /// Whether the routine has the [`WideOperation`] that corresponds to `operation`.
+    pub is_wide: bool,
     pub argument: LinearArgument,
     /// The exponent of `sigma`.
     pub parameter: Option<i128>,
@@ -221,6 +224,16 @@ impl CallSearch<'_> {
     }
 
     fn sieved(&self, target: Register, operation: Operation, operands: &[Operand]) -> Option<SievedCall> {
+        let is_wide = matches!(operation, Operation::Wide(_));
+        let operation = match operation {
+            Operation::Wide(_) if self.routine.bounds(operands.first()?).width() > RegisterWidth::I128 => {
+                return None;
+            }
+            Operation::Wide(WideOperation::IsPrime) => Operation::IsPrime,
+            Operation::Wide(WideOperation::NextPrime) => Operation::Call(Function::NextPrime),
+            Operation::Wide(WideOperation::PreviousPrime) => Operation::Call(Function::PreviousPrime),
+            _ => operation,
+        };
         let parameter = match (operation, operands) {
             (Operation::IsPrime, _) => None,
             (Operation::Call(Function::Sigma), [_, Operand::Constant(exponent)]) => Some(exponent.to_i128()?),
@@ -228,7 +241,7 @@ impl CallSearch<'_> {
             _ => return None,
         };
         let argument = self.operand(operands.first()?).filter(LinearArgument::varies)?;
-        Some(SievedCall { target, operation, argument, parameter })
+        Some(SievedCall { target, operation, is_wide, argument, parameter })
     }
 
     fn result(&self, target: Register, operation: Operation, operands: &[Operand]) -> Option<LinearArgument> {

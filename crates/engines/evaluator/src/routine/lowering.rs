@@ -22,6 +22,7 @@ mod reuse;
 mod sides;
 mod totals;
 mod values;
+mod wide;
 
 use expression::{
     BinaryOperator, Comparison, Expression, Form, Function, Gate, Goal, LogicFormula, NamedHeader,
@@ -31,7 +32,10 @@ use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
 
 pub(crate) use self::number::Expectation;
-use self::number::{Number, StackEntry};
+use self::{
+    number::{Number, StackEntry},
+    wide::{RoutineList, WideNeed},
+};
 use super::{
     ChecksumKind, SideRule,
     bounds::{IntegerBounds, RegisterWidth},
@@ -105,20 +109,21 @@ impl RoutineSource<'_> {
         self.scan.gate().filter(|_| self.uses_gate)
     }
 
-    fn routines_of(self, part: RoutinePart) -> Vec<(Expectation, Routine)> {
-        let mut routines = Vec::new();
+    fn routine_list(self, part: RoutinePart, is_wide: bool) -> RoutineList {
+        let mut list = RoutineList::default();
         let mut next = Some(Expectation::Whole);
         while let Some(expectation) = next {
             for guessed_width in [RegisterWidth::I64, RegisterWidth::I128] {
-                let mut lowering = Lowering::new(self, guessed_width, expectation);
-                routines.extend(lowering.routine(self, part).map(|routine| (expectation, routine)));
+                let mut lowering = Lowering { is_wide, ..Lowering::new(self, guessed_width, expectation) };
+                list.routines.extend(lowering.routine(self, part).map(|routine| (expectation, routine)));
+                list.need = list.need.max(lowering.wide_need);
                 next = lowering.next_expectation;
                 if !lowering.builder.has_guess {
                     break;
                 }
             }
         }
-        routines
+        list
     }
 }
 
@@ -130,6 +135,7 @@ enum RoutinePart {
     Whole,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 struct Lowering<'s> {
     builder: RoutineBuilder,
     choices: &'static Choices,
@@ -149,8 +155,8 @@ struct Lowering<'s> {
     is_in_iteration: bool,
     closed_arithmetic: ClosedArithmetic,
     costs: EnclosureCosts,
-    /// The gate's argument. It waits here until the lowering reaches the gate's `is_prime`, which is not tested again.
-    passed_gate: Option<Bounded>,
+    /// The gate's argument and result. They wait here until the lowering reaches the gate's `is_prime`, which is not tested again.
+    passed_gate: Option<(Bounded, Bounded)>,
     /// The work so far, in this turn of the innermost loop or else outside all loops.
     units: u64,
     point_units: u64,
@@ -163,6 +169,9 @@ struct Lowering<'s> {
     kept: Vec<reuse::KeptTerm>,
     /// The invariant or tabulated terms that are being lowered. Such a term must not be replaced by itself.
     open_terms: Vec<*const [PostfixStep]>,
+    /// Whether the routine may have [wide operations](super::WideOperation).
+    is_wide: bool,
+    wide_need: WideNeed,
 }
 
 impl<'s> Lowering<'s> {
@@ -195,6 +204,8 @@ impl<'s> Lowering<'s> {
             last_observed: None,
             kept: Vec::new(),
             open_terms: Vec::new(),
+            is_wide: false,
+            wide_need: WideNeed::Never,
         }
     }
 
@@ -421,6 +432,9 @@ impl<'s> Lowering<'s> {
     }
 
     fn call(&mut self, function: Function, pending: Vec<PendingPolynomial>) -> Option<Bounded> {
+        if self.is_wide_call(function, &pending) {
+            return self.wide_call(function, pending);
+        }
         let mut arguments = Vec::new();
         for argument in pending {
             let value = argument.value(&mut self.builder)?;
@@ -477,7 +491,7 @@ impl<'s> Lowering<'s> {
     /// Lowers `is_prime` or `is_square`.
     fn predicate(&mut self, operation: Operation, steps: &[PostfixStep]) -> Option<Bounded> {
         let (argument, result) = match self.passed_gate.take() {
-            Some(argument) => (argument, Bounded::constant(true)),
+            Some(tested) => tested,
             None => self.test(operation, steps)?,
         };
         self.observe(&argument)?;
@@ -487,9 +501,13 @@ impl<'s> Lowering<'s> {
 
     /// Returns the argument and the result of `is_prime` or `is_square`.
     fn test(&mut self, operation: Operation, steps: &[PostfixStep]) -> Option<(Bounded, Bounded)> {
-        let argument = self.sieved_argument(steps)?;
         let is_primality = operation == Operation::IsPrime;
+        let argument =
+            self.sieved_argument(steps, if is_primality { Self::wide_term } else { Self::word_term })?;
         self.count_step(1)?;
+        if is_primality && self.is_wide_test(&argument) {
+            return self.wide_test(&argument).map(|result| (argument, result));
+        }
         self.count_units(if is_primality {
             words::is_prime_units(argument.bounds.bits())
         } else {

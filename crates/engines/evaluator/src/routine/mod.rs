@@ -16,6 +16,7 @@ mod lowering;
 mod nearby;
 mod points;
 mod polynomial;
+mod wide;
 
 pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
@@ -26,6 +27,7 @@ pub use self::{
     linear::{LinearArgument, Progression, SievedCall},
     nearby::{NearbyCall, NearbyLine},
     points::{PointRun, PointTotals},
+    wide::WideOperation,
 };
 pub(crate) use self::{
     code::{LISTED_VALUES_MAX, PackedEntry},

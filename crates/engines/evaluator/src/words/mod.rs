@@ -22,6 +22,7 @@ mod roots;
 mod sieve;
 mod units;
 mod wide_modulus;
+mod wide_prime;
 
 use expression::Function;
 
@@ -38,6 +39,7 @@ pub use self::{
         TURN_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS, call_units, factorial_modulo_units,
         fibonacci_modulo_units, is_power_units, is_prime_units,
     },
+    wide_prime::PROVEN_END,
 };
 pub(crate) use self::{
     factor::{add_multiples, for_each_prime_power},
@@ -46,6 +48,7 @@ pub(crate) use self::{
     roots::possible_degrees,
     sieve::SIEVE_PRIMES,
     wide_modulus::WideModulus,
+    wide_prime::{PROVING_BASES, adjacent_wide_prime, is_wide_prime, may_be_prime, test_survivor},
 };
 
 /// The smallest prime above 2^64.

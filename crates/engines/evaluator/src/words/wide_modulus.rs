@@ -21,7 +21,8 @@ impl WideModulus {
         (0..6).fold(value, |inverse, _| refine(inverse))
     }
 
-    fn without_r_squared(value: u128) -> Self {
+    /// The result cannot convert a number to Montgomery form.
+    pub(super) fn without_r_squared(value: u128) -> Self {
         Self { value, inverse: Self::inverse_of(value), one: value.wrapping_neg() % value, r_squared: 0 }
     }
 

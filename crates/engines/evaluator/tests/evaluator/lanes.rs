@@ -44,6 +44,7 @@ fn exact(operation: Operation, operands: &[Integer]) -> Option<Integer> {
         Operation::Recall { .. } => unreachable!("these routines read no table"),
         Operation::Listed(_) => unreachable!("`factor_lists` tests these"),
         Operation::NextCandidate { .. } => unreachable!("`prime_loops` tests these"),
+        Operation::Wide(_) => unreachable!("the tests of the card compare these with exact arithmetic"),
         Operation::Narrow => first,
         Operation::Negate => -first,
         Operation::Not => first.is_zero().into(),

@@ -74,6 +74,7 @@ impl<'a> GpuAccelerator<'a> {
     }
 
     fn kernel(&self, routine: &Routine) -> Result<Arc<ScanKernel>, GpuError> {
+        self.engine.admit_routine(routine)?;
         let form = self.form().clone().unwrap_or_else(|| RunForm::usual(routine));
         self.engine.scan_kernel(routine, &form)
     }

@@ -6,11 +6,14 @@
 //!
 //! A line of `is_prime` is sieved up to the square root where that is cheaper than testing its survivors. Otherwise the
 //! survivors of the first line are tested together, and those of another line only at the points that ask for them.
+//!
+//! The line of a wide call goes on beyond a word. From [`PROVEN_END`] on, it only shows values to be composite.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-use evaluator::routine::{
-    Instruction, LinearArgument, Operation, PointRun, Progression, Register, Routine, SievedCall,
+use evaluator::{
+    routine::{Instruction, LinearArgument, Operation, PointRun, Progression, Register, Routine, SievedCall},
+    words::PROVEN_END,
 };
 use expression::Function;
 use job::expressions::Coverage;
@@ -21,7 +24,7 @@ use crate::shader::WORKGROUP_INVOCATIONS;
 /// With the largest reports, they fill the 16 KiB that every adapter gives a workgroup.
 pub(super) const MEMORY_WORDS: u32 = 2688;
 /// The words of the shader's `Line`.
-pub(super) const LINE_WORDS: usize = 16;
+pub(super) const LINE_WORDS: usize = 20;
 /// The most points of a piece. Their odd values take 8 KiB.
 pub(super) const SEGMENT_POINTS_MAX: u32 = 1 << 17;
 const LINES_MAX: usize = 4;
@@ -49,13 +52,15 @@ const ROUND_TURNS: u32 = 3;
 const VALUES_PER_SHARED_PRIME: u32 = 1024;
 /// They include the shader's `PATTERNED_PRIMES`, which a line of `is_prime` always has.
 const SHARED_PRIMES_MIN: u32 = 10;
+/// The bits of a digit of a value beyond a word, which are also those of the primes that sieve it.
+const WIDE_DIGIT_BITS: u32 = 16;
 /// The shader's `PRIME` and `UNTESTED`.
 const PRIME: u32 = 1;
 const UNTESTED: u32 = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum LineKind {
-    /// Says of each value whether it is prime. Where it cannot, since a value exceeds a word, the point is deferred.
+    /// Says of each value whether it is prime. Where it cannot, since a value is too large, the point is deferred.
     Tested,
     /// Says of most composite values that they are.
     Untested,
@@ -66,6 +71,8 @@ pub(super) enum LineKind {
 pub(super) struct SieveLine {
     argument: LinearArgument,
     pub(super) kind: LineKind,
+    /// Whether its values may exceed a word.
+    pub(super) is_wide: bool,
     /// A point needs the values of the argument at its own offset plus these.
     shifts: RangeInclusive<i32>,
 }
@@ -95,9 +102,9 @@ struct LineValues {
     origin: i64,
     direction: i32,
     is_halved: bool,
-    first: u64,
-    stride: u64,
-    last: u64,
+    first: u128,
+    stride: u128,
+    last: u128,
 }
 
 impl LineValues {
@@ -108,11 +115,11 @@ impl LineValues {
     /// Returns these values with the bounds of a whole stretch, whose last piece begins `distance` points later and has the
     /// `last` values. Returns `None` unless moving the first value yields each piece, and one depth suits them all.
     fn through(self, last: Self, distance: u32) -> Option<Self> {
-        let step = i128::from(self.direction) * i128::from(self.stride >> u32::from(self.is_halved));
-        let moved = |value: u64| u64::try_from(i128::from(value) + step * i128::from(distance)).ok();
+        let step = i128::from(self.direction) * (self.stride >> u32::from(self.is_halved)).cast_signed();
+        let moved = |value: u128| value.checked_add_signed(step.checked_mul(distance.into())?);
         let is_moved = last == Self { first: moved(self.first)?, last: moved(self.last)?, ..self };
         let whole = Self { first: self.first.min(last.first), last: self.last.max(last.last), ..self };
-        let has_one_depth = i128::from(whole.first) >= VALUE_MIN && whole.last / 2 <= whole.first;
+        let has_one_depth = whole.first.cast_signed() >= VALUE_MIN && whole.last / 2 <= whole.first;
         (is_moved && has_one_depth).then_some(whole)
     }
 }
@@ -161,8 +168,14 @@ impl SievePlan {
             if self.lines.len() == LINES_MAX || (is_gap && kind != LineKind::Tested) {
                 return;
             }
-            self.lines.push(SieveLine { argument: call.argument.clone(), kind, shifts: 0..=0 });
+            self.lines.push(SieveLine {
+                argument: call.argument.clone(),
+                kind,
+                is_wide: false,
+                shifts: 0..=0,
+            });
         }
+        self.lines[site.line].is_wide |= call.is_wide;
         let shifts = &mut self.lines[site.line].shifts;
         let least = site.shift + reach.min(0);
         let most = site.shift + reach.max(0);
@@ -212,8 +225,8 @@ impl SievePlan {
                     if step > 0 { bound.checked_sub(first)? - 1 } else { first.checked_sub(bound)? };
                 distance.checked_div_euclid(step.checked_abs()?)?.checked_add(1)
             };
-            let [begin, end] =
-                if step > 0 { [VALUE_MIN, 1 << u64::BITS] } else { [1 << u64::BITS, VALUE_MIN] };
+            let decided_end = if line.is_wide { PROVEN_END.cast_signed() } else { 1 << u64::BITS };
+            let [begin, end] = if step > 0 { [VALUE_MIN, decided_end] } else { [decided_end, VALUE_MIN] };
             for (bound, shift) in [(begin, line.shifts.start()), (end, line.shifts.end())] {
                 let edge = crossing(bound).and_then(|offset| offset.checked_sub((*shift).into()));
                 edges.extend(edge.and_then(|edge| u32::try_from(edge).ok()));
@@ -246,7 +259,7 @@ impl SievePlan {
                 && let Some(depth) =
                     line.depth(&whole, piece.length, turns).or(is_tested.then(SieveDepth::default))
             {
-                *header = line.header(start, &values, &depth);
+                *header = line.header(start, &values, &depth, whole.last < PROVEN_END);
                 start += line.words(values.length);
             }
         }
@@ -298,7 +311,7 @@ impl SieveLine {
         if self.kind == LineKind::Factors { length + self.nodes(length) } else { length.div_ceil(u32::BITS) }
     }
 
-    /// Returns `None` if a value exceeds a word. A line of `is_prime` leaves out negative values, and a line of factors needs
+    /// Returns `None` if a value is too large. A line of `is_prime` leaves out negative values, and a line of factors needs
     /// positive ones.
     fn values(&self, piece: &PointRun) -> Option<LineValues> {
         let Progression { first, step } = self.argument.on_run(piece)?;
@@ -306,18 +319,20 @@ impl SieveLine {
         let least_offset = if step >= 0 { i64::from(*self.shifts.start()) } else { last_offset };
         let least = first.checked_add(step.checked_mul(least_offset.into())?)?;
         let direction = if step >= 0 { 1 } else { -1 };
-        let stride = u64::try_from(step.unsigned_abs()).ok()?;
+        let value_max = if self.is_wide { i128::MAX.cast_unsigned() } else { u64::MAX.into() };
+        let fitting = |value: u128| (value <= value_max).then_some(value);
+        let stride = fitting(step.unsigned_abs())?;
         let count = self.value_count(piece.length);
         if self.kind == LineKind::Factors && least < 1 {
             return None;
         }
-        let negative = if least < 0 { least.unsigned_abs().div_ceil(stride.max(1).into()) } else { 0 };
+        let negative = if least < 0 { least.unsigned_abs().div_ceil(stride.max(1)) } else { 0 };
         let Some(skipped) =
             u32::try_from(negative).ok().filter(|skipped| *skipped < count && (stride > 0 || least >= 0))
         else {
             return Some(LineValues::NEGATIVE);
         };
-        let least = least + i128::from(skipped) * i128::from(stride);
+        let least = least.checked_add_unsigned(stride.checked_mul(skipped.into())?)?;
         let mut values = LineValues {
             length: count - skipped,
             origin: -least_offset * i64::from(direction) - i64::from(skipped),
@@ -326,12 +341,12 @@ impl SieveLine {
                 && step & 1 == 1
                 && least >= VALUE_MIN
                 && count > skipped + 1,
-            first: u64::try_from(least).ok()?,
+            first: least.cast_unsigned(),
             stride,
             last: 0,
         };
-        values.last = values.first.checked_add(stride.checked_mul((values.length - 1).into())?)?;
-        values.is_halved &= stride.leading_zeros() > 0;
+        values.last = fitting(values.first.checked_add(stride.checked_mul((values.length - 1).into())?)?)?;
+        values.is_halved &= stride <= value_max / 2;
         if values.is_halved {
             if values.first.is_multiple_of(2) {
                 values.first += stride;
@@ -348,17 +363,17 @@ impl SieveLine {
     fn depth(&self, values: &LineValues, points: u32, turns: u32) -> Option<SieveDepth> {
         let has_even_bits =
             self.kind != LineKind::Factors && (values.first & !values.stride).is_multiple_of(2);
-        if i128::from(values.first) < VALUE_MIN || values.stride == 0 || has_even_bits {
+        if values.first.cast_signed() < VALUE_MIN || values.stride == 0 || has_even_bits {
             return None;
         }
         let value_bits = values.last.max(values.stride).ilog2() + 1;
-        let digit_bits = value_bits.saturating_sub(u32::BITS).div_ceil(2);
+        let digit_bits = value_bits.saturating_sub(u32::BITS).div_ceil(2).min(WIDE_DIGIT_BITS);
         let prime_bits = PRIME_BITS_MAX.min(u32::BITS - digit_bits);
         let root = values.last.isqrt();
         // A line of `is_prime` must not cross out a prime itself.
-        let least_value = if self.kind == LineKind::Factors { u64::MAX } else { values.first };
+        let least_value = if self.kind == LineKind::Factors { u128::MAX } else { values.first };
         let limit = root.min((1 << prime_bits) - 1).min(least_value - 1);
-        let available = PRIMES.count_up_to(limit);
+        let available = PRIMES.count_up_to(u64::try_from(limit).ok()?);
 
         let (cost, euclid_turns) = if self.has_short_stride() {
             (1, 0)
@@ -379,7 +394,7 @@ impl SieveLine {
         let shared_primes = (values.length / VALUES_PER_SHARED_PRIME).max(SHARED_PRIMES_MIN).min(primes);
         // A prime that divides all values would take a single invocation too many turns.
         let common = gcd(values.first, values.stride);
-        (common >> common.trailing_zeros() <= u64::from(PRIMES.largest(shared_primes))).then_some(
+        (common >> common.trailing_zeros() <= u128::from(PRIMES.largest(shared_primes))).then_some(
             SieveDepth {
                 primes,
                 primes_sum: PRIMES.sum(primes),
@@ -390,8 +405,16 @@ impl SieveLine {
         )
     }
 
+    /// `is_provable` says whether the tests decide all values of the stretch.
     #[expect(clippy::cast_possible_truncation, reason = "the shader takes limbs")]
-    fn header(&self, start: u32, values: &LineValues, depth: &SieveDepth) -> [u32; LINE_WORDS] {
+    fn header(
+        &self,
+        start: u32,
+        values: &LineValues,
+        depth: &SieveDepth,
+        is_provable: bool,
+    ) -> [u32; LINE_WORDS] {
+        let limb = |value: u128, index: u32| (value >> (u32::BITS * index)) as u32;
         let is_tested = self.kind == LineKind::Tested && !depth.is_complete;
         [
             start,
@@ -402,18 +425,22 @@ impl SieveLine {
             depth.primes,
             depth.primes_sum,
             depth.shared_primes,
-            if is_tested || depth.is_complete { PRIME } else { UNTESTED },
+            if (is_tested && is_provable) || depth.is_complete { PRIME } else { UNTESTED },
             if is_tested { values.length } else { 0 },
             self.nodes(values.length).min(NODES_MAX),
             depth.digit_bits,
-            values.first as u32,
-            (values.first >> u32::BITS) as u32,
-            values.stride as u32,
-            (values.stride >> u32::BITS) as u32,
+            limb(values.first, 0),
+            limb(values.first, 1),
+            limb(values.first, 2),
+            limb(values.first, 3),
+            limb(values.stride, 0),
+            limb(values.stride, 1),
+            limb(values.stride, 2),
+            limb(values.stride, 3),
         ]
     }
 }
 
-fn gcd(a: u64, b: u64) -> u64 {
+fn gcd(a: u128, b: u128) -> u128 {
     if b == 0 { a } else { gcd(b, a % b) }
 }

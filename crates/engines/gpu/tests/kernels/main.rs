@@ -30,3 +30,4 @@ mod screening;
 mod searches;
 mod service;
 mod shares;
+mod wide_numbers;

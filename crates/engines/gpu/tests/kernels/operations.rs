@@ -153,9 +153,10 @@ fn by_gmp(tested: &TestedOperation, case: &OperandCase) -> Option<Integer> {
     let a = case[0].clone();
     let b = tested.constant.as_ref().unwrap_or(&case[1]);
     let divisor = || (*b != 0).then_some(b);
-    let positive_word = |value: &Integer| value.to_u64().filter(|word| *word > 0).map(Integer::from);
     Some(match tested.operation {
         Operation::Narrow | Operation::Call(Function::Floor | Function::Ceil | Function::Round) => a,
+        Operation::Wide(_) => unreachable!("`wide_numbers` tests these"),
+        Operation::NextCandidate { .. } => unreachable!("it has no single result"),
         Operation::Negate => -a,
         Operation::Binary(BinaryOperator::Add) => a + b,
         Operation::Binary(BinaryOperator::Subtract) => a - b,
@@ -184,11 +185,11 @@ fn by_gmp(tested: &TestedOperation, case: &OperandCase) -> Option<Integer> {
         Operation::Call(Function::DigitSum) => {
             a.to_string().chars().filter_map(|digit| digit.to_digit(10)).sum::<u32>().into()
         }
-        Operation::Call(Function::Jacobi) => a.jacobi(&positive_word(b).filter(Integer::is_odd)?).into(),
+        Operation::Call(Function::Jacobi) => a.jacobi(&b.to_u128().filter(|n| n % 2 == 1)?.into()).into(),
         Operation::Call(Function::PowMod) => {
             a.pow_mod(&b.to_u128()?.into(), &case[2].to_u128().filter(|modulus| *modulus > 0)?.into()).ok()?
         }
-        Operation::Call(Function::Kronecker) => (b.significant_bits() <= 64).then(|| a.kronecker(b))?.into(),
+        Operation::Call(Function::Kronecker) => (b.significant_bits() <= 128).then(|| a.kronecker(b))?.into(),
         Operation::Call(Function::NextPrime) => a.next_prime().to_u64()?.into(),
         // The CPU's own tests compare these with exact arithmetic.
         Operation::IsPower => words::is_power(a.to_i128()?, b.to_i128()?)?.into(),

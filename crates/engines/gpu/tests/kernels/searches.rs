@@ -1,6 +1,8 @@
 //! Checks the kernels that keep their lanes busy against exact arithmetic: sieves, screens, refilled loops and wrapped rows.
 //! A kernel takes long to compile, so each statement has wide ranges, and gets runs at many edges within them.
 
+use std::ops::RangeInclusive;
+
 use arithmetic::control::Control;
 use evaluator::{
     routine::{PointRun, PointTotals, Routine},
@@ -29,13 +31,13 @@ const EDGE_LENGTHS: [u32; 11] = [1, 2, 31, 33, 63, 64, 65, 128, 511, 513, 1025];
 const WORD_END: i128 = 1 << 64;
 
 /// A statement over a box, with its routine for the whole box.
-struct BoxStatement {
-    task: ScanTask,
-    routine: Routine,
+pub(crate) struct BoxStatement {
+    pub(crate) task: ScanTask,
+    pub(crate) routine: Routine,
 }
 
 impl BoxStatement {
-    fn new(statement: &str, answers: Version, schedule: LaneSchedule) -> Self {
+    pub(crate) fn new(statement: &str, answers: Version, schedule: LaneSchedule) -> Self {
         let whole = whole_task(statement);
         let positions = 0..=whole.last;
         let task = ScanTask { last: 0, work: 100, answers, ..whole };
@@ -45,14 +47,18 @@ impl BoxStatement {
         Self { task, routine }
     }
 
-    fn exact_report(&self, run: &PointRun) -> PointRunReport {
+    pub(crate) fn positions(&self, run: &PointRun) -> RangeInclusive<u128> {
         let sides = &self.task.scan().expect("a scan").box_sides;
         let digits = run.outer.iter().chain([&run.first]).zip(sides);
         let first = digits.fold(0, |position, (value, side)| {
             assert!(side.contains(value), "{run:?}");
             position * (side.end().abs_diff(*side.start()) + 1) + value.abs_diff(*side.start())
         });
-        let positions = first..=first + u128::from(run.length - 1);
+        first..=first + u128::from(run.length - 1)
+    }
+
+    fn exact_report(&self, run: &PointRun) -> PointRunReport {
+        let positions = self.positions(run);
         let block =
             scan::scan_block_exactly(&self.task, positions, 0, &Control::default()).expect("not cancelled");
         let value = block.value.map(|value| {
@@ -73,7 +79,7 @@ impl BoxStatement {
     }
 
     /// Checks that each engine gives the exact report on each of `runs`, and defers each of `beyond`. Returns the reports.
-    fn compare(&self, runs: &[PointRun], beyond: &[PointRun]) -> Vec<PointRunReport> {
+    pub(crate) fn compare(&self, runs: &[PointRun], beyond: &[PointRun]) -> Vec<PointRunReport> {
         let mut expected: Vec<_> = runs.par_iter().map(|run| self.exact_report(run)).collect();
         expected.resize(runs.len() + beyond.len(), PointRunReport::Deferred);
         let runs = [runs, beyond].concat();
@@ -87,11 +93,11 @@ impl BoxStatement {
     }
 }
 
-fn run(outer: &[i128], first: i128, length: u32) -> PointRun {
+pub(crate) fn run(outer: &[i128], first: i128, length: u32) -> PointRun {
     PointRun { outer: outer.to_vec(), first, length }
 }
 
-fn seeded() -> TestRng {
+pub(crate) fn seeded() -> TestRng {
     TestRng::from_seed(RngAlgorithm::ChaCha, &[75; 32])
 }
 
@@ -103,7 +109,7 @@ fn runs_across(rng: &mut TestRng, outer: &[i128], edge: i128) -> Vec<PointRun> {
 #[test]
 fn a_gate_and_its_neighbouring_primes_come_from_one_line() {
     let body = "if(is_prime(n + 2), 1, 0) + if(is_prime(n - 4), 2, 0) + 4 * (next_prime(n) - previous_prime(n + 1) + n % 9)";
-    let statement = format!("sum(n in -2^20..=2^65 if is_prime(n): {body})");
+    let statement = format!("sum(n in -2^20..=2^64 - 2 if is_prime(n): {body})");
     let statement = BoxStatement::new(&statement, Version::Seventh, LaneSchedule::Queued);
     let mut rng = seeded();
     // The least value of a sieve, the squares of the last primes of both tables and of the next, and strong pseudoprimes.
@@ -123,7 +129,7 @@ fn a_gate_and_its_neighbouring_primes_come_from_one_line() {
     runs.extend(
         [1009 * 1009, 1 << 32].map(|edge| run(&[], edge - 2 * i128::from(SEGMENT) - 7, 3 * SEGMENT + 9)),
     );
-    statement.compare(&runs, &[run(&[], WORD_END - 100, 200), run(&[], WORD_END + 5, 3)]);
+    statement.compare(&runs, &[]);
 }
 
 #[test]
@@ -205,7 +211,7 @@ fn a_refilled_loop_resumes_each_point_where_it_has_paused() {
 }
 
 /// Checks the blocks of a task on each engine. Returns the most points that one of them has deferred.
-fn deferred_points(task: &ScanTask) -> u64 {
+pub(crate) fn deferred_points(task: &ScanTask) -> u64 {
     let expected = exact_blocks(task);
     let deferred = engines().iter().map(|engine| {
         let control = Control::default();

@@ -154,6 +154,7 @@ impl StepEmitter<'_> {
             Operation::FactorialModulo => {
                 self.scalar(ScalarOperation::FactorialModulo, &operands, result.bounds)
             }
+            Operation::Wide(wide) => self.scalar(ScalarOperation::Wide(wide), &operands, result.bounds),
             Operation::Listed(list) => self.scalar(ScalarOperation::Listed(list), &operands, result.bounds),
             Operation::Recall { read, part } => {
                 self.scalar(ScalarOperation::Recall { read, part }, &operands, result.bounds)

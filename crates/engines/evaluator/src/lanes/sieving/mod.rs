@@ -15,6 +15,7 @@ mod gate;
 mod nearby;
 mod outlook;
 mod span;
+mod wide;
 mod windows;
 
 use std::{cell::Cell, ops::Range, sync::Arc};
@@ -29,6 +30,7 @@ use self::{
     nearby::NearbyWindow,
     outlook::CallPlace,
     span::{ArgumentSpan, PRIME_ARGUMENTS},
+    wide::WideWindow,
     windows::{Demand, PrimeRequest},
 };
 use super::{
@@ -72,6 +74,7 @@ pub(super) struct BlockSieves<'a> {
     factor_windows: Vec<Option<Arc<FactorWindow>>>,
     nearby_calls: &'a [NearbyCall],
     nearby_windows: Vec<NearbyWindow>,
+    wide_windows: Vec<Option<WideWindow>>,
     /// The lanes of each run that is long enough to sieve.
     pub(super) parts: Vec<RunLanes<'a>>,
     /// Behind a gate, the index of each lane's point. Otherwise empty.
@@ -140,6 +143,7 @@ impl<'a> BlockSieves<'a> {
             factor_windows: calls.iter().map(|_| None).collect(),
             nearby_calls: &code.nearby_calls,
             nearby_windows: code.nearby_calls.iter().map(|_| NearbyWindow::default()).collect(),
+            wide_windows: calls.iter().map(|_| None).collect(),
             parts: Vec::new(),
             points: Vec::new(),
         }
@@ -199,6 +203,9 @@ impl<'a> BlockSieves<'a> {
                 results,
                 unsieved: step.unsieved,
             };
+            if self.calls[step.call].is_wide && self.answer_wide(&call, question, &step.scalar).is_some() {
+                continue;
+            }
             let is_answered = match question {
                 SieveQuestion::IsPrime => self.test_primes(&call),
                 SieveQuestion::Neighbour { is_next } => {

@@ -9,13 +9,13 @@ use rug::{Complete, Integer, integer::IsPrime};
 use wire::limits::PRIME_BITS_MAX;
 
 use super::{
-    BASES_WIDE, DETERMINISTIC_BOUND, Primality, divisors, ecm,
+    Primality, divisors, ecm,
     probable::{is_mersenne_prime, is_strong_probable_prime},
     proof::{self, PartialFactorization, PrimePower, ProofRules},
 };
 use crate::{
     budget::work::{EvalStop, WorkBudget, integer_bits, product_units, refuse},
-    words::is_prime_u64,
+    words::{PROVEN_END, PROVING_BASES, is_prime_u64},
 };
 
 /// With this many repetitions, GMP runs the Baillie-PSW test and no further Miller-Rabin test.
@@ -49,9 +49,9 @@ fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, Ev
     if n.is_even() {
         return Ok(Some(false));
     }
-    if n.to_u128().is_some_and(|n| n < DETERMINISTIC_BOUND) {
-        work.charge(BASES_WIDE.len() as u64 * power_units(bits))?;
-        for base in BASES_WIDE {
+    if n.to_u128().is_some_and(|n| n < PROVEN_END) {
+        work.charge(PROVING_BASES.len() as u64 * power_units(bits))?;
+        for base in PROVING_BASES {
             if !is_strong_probable_prime(work, n, base)? {
                 return Ok(Some(false));
             }
@@ -196,7 +196,7 @@ fn pocklington(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, E
     }
     for prime in &primes {
         let mut has_witness = false;
-        for base in BASES_WIDE {
+        for base in PROVING_BASES {
             work.charge(2 * power_units(bits))?;
             let Ok(fermat_power) = Integer::from(base).pow_mod(&n_minus_one, n) else {
                 return Ok(Some(false));

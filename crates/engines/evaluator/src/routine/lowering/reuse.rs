@@ -118,15 +118,19 @@ impl Lowering<'_> {
     }
 
     /// Lowers the argument of a test, without tables if possible. A sieve must compute the coefficients itself.
-    pub(super) fn sieved_argument(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
+    pub(super) fn sieved_argument(
+        &mut self,
+        steps: &[PostfixStep],
+        lower: fn(&mut Self, &[PostfixStep]) -> Option<Bounded>,
+    ) -> Option<Bounded> {
         let has_form = steps.iter().any(|step| matches!(step, PostfixStep::Form(_)));
         if self.reads.is_empty() || self.is_in_loop || has_form {
-            return self.word_term(steps);
+            return lower(self, steps);
         }
         let reads = std::mem::take(&mut self.reads);
-        let written = self.attempt(|lowering| lowering.word_term(steps));
+        let written = self.attempt(|lowering| lower(lowering, steps));
         self.reads = reads;
-        written.or_else(|| self.word_term(steps))
+        written.or_else(|| lower(self, steps))
     }
 
     /// Appends the code of `lower`, unless that fails.

@@ -54,7 +54,9 @@ impl Lowering<'_> {
         match values {
             Values::Range { first, end, includes_end } => {
                 let first = self.expression(first)?;
-                Some(CountedValues { first, end: self.expression(end)?, includes_end: *includes_end, kind })
+                let end = self.expression(end)?;
+                let end = self.reachable_end(end, (&first.bounds.max + turns_max).into())?;
+                Some(CountedValues { first, end, includes_end: *includes_end, kind })
             }
             Values::Open { first } => {
                 let first = self.expression(first)?;

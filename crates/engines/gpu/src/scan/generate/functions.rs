@@ -9,7 +9,7 @@ use super::{
     division::WORD_BITS,
     integers::{ShaderInteger, magnitude_max, unsigned},
     limbs::{LIMB_BITS, ShaderWriter},
-    primes::{Factored, PrimeSide},
+    primes::{Factored, PrimeReach, PrimeSide},
     roots::ShaderRoot,
 };
 use crate::scan::{layout::hull, sieve::SievedSite};
@@ -50,8 +50,10 @@ impl ShaderWriter {
                 root
             }
             (Function::DigitSum, [a]) => self.digit_sum(a),
-            (Function::NextPrime, [a]) => self.adjacent_prime(a, PrimeSide::Above, site),
-            (Function::PreviousPrime, [a]) => self.adjacent_prime(a, PrimeSide::Below, site),
+            (Function::NextPrime, [a]) => self.adjacent_prime(a, PrimeSide::Above, site, PrimeReach::Word),
+            (Function::PreviousPrime, [a]) => {
+                self.adjacent_prime(a, PrimeSide::Below, site, PrimeReach::Word)
+            }
             (Function::Totient, [n]) => self.totient(factored(n)),
             (Function::Moebius, [n]) => self.moebius(factored(n)),
             (Function::Omega | Function::BigOmega, [n]) => {

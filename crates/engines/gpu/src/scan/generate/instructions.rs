@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use evaluator::routine::{
     ChecksumKind, FOLD_FACTORS, Instruction, IntegerBounds, Operand, Operation, Register, Routine,
-    STATE_FACTOR, STATE_SHIFT, STATE_START,
+    STATE_FACTOR, STATE_SHIFT, STATE_START, WideOperation,
 };
 use expression::{BinaryOperator, Comparison, Function, Goal};
 use rug::Integer;
@@ -13,6 +13,7 @@ use super::{
     history,
     integers::{ShaderInteger, ShaderVariable, unsigned},
     limbs::{Limb, ShaderWriter},
+    primes::PrimeReach,
     words::{EVALUATE, SCREEN},
 };
 use crate::scan::{
@@ -223,7 +224,10 @@ impl RoutineTranslator<'_> {
                 let bounds = &self.routine.registers[target.0 as usize];
                 let site = self.sieve.sites.get(target).copied();
                 let result = match (operation, &operands[..]) {
-                    (Operation::IsPrime, [argument]) => self.primality(argument, site),
+                    (Operation::IsPrime, [argument]) => self.primality(argument, site, PrimeReach::Word),
+                    (Operation::Wide(WideOperation::IsPrime), [argument]) => {
+                        self.primality(argument, site, PrimeReach::Wide)
+                    }
                     _ => compute(&mut self.writer, *operation, &operands, bounds, site)?,
                 };
                 let result = if *may_overflow {
@@ -299,9 +303,11 @@ impl RoutineTranslator<'_> {
     fn is_costly(&self, instruction: &Instruction) -> bool {
         match instruction {
             Instruction::Loop { .. } => true,
-            Instruction::Compute { target, operation: Operation::IsPrime, .. } => {
-                !self.sieve.sites.contains_key(target)
-            }
+            Instruction::Compute {
+                target,
+                operation: Operation::IsPrime | Operation::Wide(WideOperation::IsPrime),
+                ..
+            } => !self.sieve.sites.contains_key(target),
             Instruction::Compute { operation: Operation::Call(function), .. } => {
                 !function.row().is_quick_in_kernels
             }
@@ -324,7 +330,12 @@ impl RoutineTranslator<'_> {
     }
 
     /// A screen takes a value for composite, and postpones its point unless the sieve or the base 2 shows what it is.
-    fn primality(&mut self, argument: &ShaderInteger, site: Option<SievedSite>) -> ShaderInteger {
+    fn primality(
+        &mut self,
+        argument: &ShaderInteger,
+        site: Option<SievedSite>,
+        reach: PrimeReach,
+    ) -> ShaderInteger {
         let is_screen = self.function == PointFunction::Screen;
         if let Some(site) = site {
             let known = self.writer.sieved_primality(site);
@@ -334,15 +345,15 @@ impl RoutineTranslator<'_> {
                 self.postpones = true;
                 self.postpone_if(known.is_untested);
             } else {
-                return self.writer.is_prime_unless_known(argument, &known);
+                return self.writer.is_prime_unless_known(argument, &known, reach);
             }
             return ShaderInteger::of_limb(known.is_prime);
         }
         // All three tests of a limb take less time than one of a word.
         if !is_screen || argument.bounds.max <= u32::MAX {
-            return ShaderInteger::of_limb(self.writer.is_prime(argument));
+            return ShaderInteger::of_limb(self.writer.is_prime(argument, reach));
         }
-        let may_be_prime = self.writer.passes_base_two(argument);
+        let may_be_prime = self.writer.passes_base_two(argument, reach);
         self.postpones = true;
         self.postpone_if(may_be_prime);
         ShaderInteger::constant(0)
@@ -472,6 +483,7 @@ fn compute(
         (Operation::NextCandidate { .. }, _) => {
             writer.call(Function::NextPrime, &operands[..1], limits, site)?
         }
+        (Operation::Wide(operation), _) => writer.wide_operation(operation, operands, site)?,
         (Operation::Call(function), _) => writer.call(function, operands, limits, site)?,
         _ => return None,
     })

@@ -6,6 +6,7 @@
 //! | `limbs` | operations on 32 bits, branches and loops |
 //! | `integers` | exact sums, products and comparisons, on as few limbs as the bounds allow |
 //! | `division`, `functions`, `modular`, `primes`, `roots` | the other operations, in line or as a call of the narrowest routine that fits |
+//! | `wide` | the operations of a wide routine, and the functions for each number of limbs |
 //! | `instructions` | the routine, its checksum and its goal |
 //! | `schedule` | the calls that sieve a piece |
 //! | `steps` | the count of operations in each loop and long branch |
@@ -23,6 +24,7 @@ mod primes;
 mod roots;
 mod schedule;
 mod steps;
+mod wide;
 mod words;
 
 use evaluator::routine::Routine;
@@ -95,7 +97,8 @@ impl ShaderDraft<'_> {
         let code = |function| instructions::point_function(routine, layout, &sieve, function);
         let is_refilled = schedule == LaneSchedule::Refilled;
         let evaluate = code(if is_refilled { PointFunction::Slice } else { PointFunction::Whole })?;
-        let mut functions = vec![evaluate.text, instructions::merged_function(layout)];
+        let mut functions =
+            vec![evaluate.text, instructions::merged_function(layout), wide::functions(routine, &sieve)];
         if schedule == LaneSchedule::Queued {
             // Lists of factors leave room for so few points that gathering them does not pay.
             let screen =

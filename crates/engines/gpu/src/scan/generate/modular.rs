@@ -117,23 +117,36 @@ impl ShaderWriter {
     }
 
     pub(super) fn jacobi(&mut self, a: &ShaderInteger, n: &ShaderInteger) -> ShaderInteger {
-        let n = self.positive_word(n);
+        let n = self.require(n, &IntegerBounds::new(1, u128::MAX));
         let parity = self.low_bits(&n, 1);
         self.require(&parity, &IntegerBounds::new(1, 1));
         let a = self.congruent(a, &n);
-        let shifted = self.define(&format!("word_jacobi({}, {})", a.word(0), n.word(0)), 2);
+        let shifted = if n.bounds.bits() <= WORD_BITS {
+            self.define(&format!("word_jacobi({}, {})", a.word(0), n.word(0)), 2)
+        } else {
+            self.define(&format!("double_jacobi({}, {})", a.double(), n.double()), 2)
+        };
         self.subtract(&ShaderInteger::of_limb(shifted), &ShaderInteger::constant(1))
     }
 
     /// Splits n into its sign, a power of 2 and an odd part, for which the symbol is Jacobi's.
     pub(super) fn kronecker(&mut self, a: &ShaderInteger, n: &ShaderInteger) -> ShaderInteger {
         let magnitude = self.magnitude(n);
-        let magnitude = self.require(&magnitude, &unsigned(WORD_BITS));
-        let word = magnitude.word(0);
-        let twos = self.define(&format!("word_trailing_zeros({word}) & 63u"), WORD_BITS - 1);
-        let odd = self.name(&format!("word_shift_right({word}, {twos}) | word(1u, 0u)"));
+        let magnitude = self.require(&magnitude, &unsigned(2 * WORD_BITS));
+        let (twos, mut odd) = if magnitude.bounds.bits() <= WORD_BITS {
+            let word = magnitude.word(0);
+            let twos = self.define(&format!("word_trailing_zeros({word}) & 63u"), WORD_BITS - 1);
+            let odd = self.name(&format!("word_shift_right({word}, {twos})"));
+            (twos, self.limbs_of_word(&odd).into())
+        } else {
+            let double = magnitude.double();
+            let twos = self.define(&format!("double_trailing_zeros({double}) & 127u"), 2 * WORD_BITS - 1);
+            let odd = self.name(&format!("double_odd_part({double})"));
+            (twos, self.limbs_of_double(&odd))
+        };
+        odd[0] = self.limb_or(odd[0], Limb::ONE);
         let odd_bounds = IntegerBounds::new(1, magnitude.bounds.max.clone().max(1.into()));
-        let odd = ShaderInteger::new(self.limbs_of_word(&odd).into(), odd_bounds);
+        let odd = ShaderInteger::new(odd, odd_bounds);
         let symbol = self.jacobi(a, &odd);
         // (a / 2) is -1 if a is 3 or 5 modulo 8, and (a / -1) if a is negative.
         let low = a.limbs[0];

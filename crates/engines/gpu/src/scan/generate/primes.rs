@@ -1,6 +1,6 @@
 //! Writes the tests of primality and the functions that factor. Each asks the sieve first if its argument is on a line.
 
-use evaluator::routine::IntegerBounds;
+use evaluator::{routine::IntegerBounds, words::PROVEN_END};
 use rug::Integer;
 
 use super::{
@@ -27,6 +27,14 @@ pub(super) enum PrimeSide {
     Below,
 }
 
+/// The numbers that a test takes. It defers all others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PrimeReach {
+    Word,
+    /// As for [`WideOperation::IsPrime`](evaluator::routine::WideOperation::IsPrime).
+    Wide,
+}
+
 /// The argument of a function that factors.
 #[derive(Clone, Copy)]
 pub(super) struct Factored<'a> {
@@ -51,7 +59,10 @@ impl ShaderWriter {
         self.require(&n, &unsigned(WORD_BITS))
     }
 
-    pub(super) fn is_prime(&mut self, a: &ShaderInteger) -> Limb {
+    pub(super) fn is_prime(&mut self, a: &ShaderInteger, reach: PrimeReach) -> Limb {
+        if reach == PrimeReach::Wide {
+            return self.is_wide_prime(a);
+        }
         let n = self.tested_word(a);
         match n.limbs[..] {
             [limb] => self.define(&format!("u32(limb_is_prime({limb}))"), 1),
@@ -59,7 +70,10 @@ impl ShaderWriter {
         }
     }
 
-    pub(super) fn passes_base_two(&mut self, a: &ShaderInteger) -> Limb {
+    pub(super) fn passes_base_two(&mut self, a: &ShaderInteger, reach: PrimeReach) -> Limb {
+        if reach == PrimeReach::Wide {
+            return self.may_be_wide_prime(a);
+        }
         let n = self.tested_word(a);
         self.define(&format!("u32(word_passes_base_two({}))", n.word(0)), 1)
     }
@@ -76,10 +90,11 @@ impl ShaderWriter {
         &mut self,
         a: &ShaderInteger,
         known: &SievedPrimality,
+        reach: PrimeReach,
     ) -> ShaderInteger {
         let result = self.variable_with(unsigned(1), &ShaderInteger::of_limb(known.is_prime));
         self.begin_if(known.is_untested);
-        let is_prime = self.is_prime(a);
+        let is_prime = self.is_prime(a, reach);
         self.store(&result, &ShaderInteger::of_limb(is_prime));
         self.end_block();
         self.load(&result)
@@ -91,23 +106,30 @@ impl ShaderWriter {
         a: &ShaderInteger,
         direction: PrimeSide,
         site: Option<SievedSite>,
+        reach: PrimeReach,
     ) -> ShaderInteger {
+        // The largest argument on this side, and the largest number that the search tries.
+        let (argument_max, candidate_max) = match (reach, direction) {
+            (PrimeReach::Word, PrimeSide::Above) => ((WORD_PRIME_MAX - 1).into(), WORD_PRIME_MAX.into()),
+            (PrimeReach::Word, PrimeSide::Below) => (u64::MAX.into(), u64::MAX.into()),
+            (PrimeReach::Wide, _) => (PROVEN_END - 1, PROVEN_END),
+        };
         let a = if direction == PrimeSide::Above {
             let a = self.maximum(a, &ShaderInteger::constant(1));
-            self.require(&a, &IntegerBounds::new(1, WORD_PRIME_MAX - 1))
+            self.require(&a, &IntegerBounds::new(1, argument_max))
         } else {
-            self.require(a, &IntegerBounds::new(3, u64::MAX))
+            self.require(a, &IntegerBounds::new(3, argument_max))
         };
-        let reach = if direction == PrimeSide::Above { 2_u32 } else { 1 };
-        let bounds = IntegerBounds::new(2, Integer::from(&a.bounds.max * reach).min(WORD_PRIME_MAX.into()));
-        let Some(site) = site else { return self.search_prime(&a, direction, bounds) };
+        let factor = if direction == PrimeSide::Above { 2_u32 } else { 1 };
+        let bounds = IntegerBounds::new(2, Integer::from(&a.bounds.max * factor).min(candidate_max.into()));
+        let Some(site) = site else { return self.search_prime(&a, direction, bounds, reach) };
         let gap = format!("sieved_gap({}, {})", site_arguments(site), direction == PrimeSide::Above);
         let gap = self.define(&gap, u32::MAX);
         let sieved = self.moved(&a, direction, &ShaderInteger::of_limb(gap));
         let prime = self.variable_with(bounds.clone(), &sieved);
         let is_unknown = self.limb_equal(gap, Limb::ZERO);
         self.begin_if(is_unknown);
-        let found = self.search_prime(&a, direction, bounds);
+        let found = self.search_prime(&a, direction, bounds, reach);
         self.store(&prime, &found);
         self.end_block();
         self.load(&prime)
@@ -123,6 +145,7 @@ impl ShaderWriter {
         a: &ShaderInteger,
         direction: PrimeSide,
         bounds: IntegerBounds,
+        reach: PrimeReach,
     ) -> ShaderInteger {
         let two = ShaderInteger::constant(2);
         let parity = self.low_bits(a, 1);
@@ -134,7 +157,7 @@ impl ShaderWriter {
         let candidate = self.variable_with(bounds, &first);
         self.begin_loop();
         let tried = self.load(&candidate);
-        let is_prime = self.is_prime(&tried);
+        let is_prime = self.is_prime(&tried, reach);
         let is_composite = self.not(is_prime);
         self.continue_if(is_composite, 0);
         let next = self.moved(&tried, direction, &two);

@@ -88,7 +88,7 @@ impl ShaderWriter {
         sum
     }
 
-    fn at_least(&mut self, a: &ShaderInteger, least: u32) -> ShaderInteger {
+    pub(super) fn at_least(&mut self, a: &ShaderInteger, least: u32) -> ShaderInteger {
         self.require(a, &IntegerBounds::new(least, a.bounds.max.clone().max(least.into())))
     }
 

@@ -17,7 +17,7 @@ const UNCOUNTED_RATIO_MAX: usize = 3;
 const DIVISION_STEPS: usize = 24;
 const CONSTANT_DIVISION_STEPS: usize = 4;
 /// The functions that a sieve calls for its primes and its survivors. Only their loops pay.
-const SIEVING: [&str; 3] = ["cross_out", "word_passes_base_two", "word_passes_bases"];
+const SIEVING: [&str; 2] = ["cross_out", "survivor_passes"];
 const BUILT_INS: [&str; 5] = ["select", "min", "max", "countLeadingZeros", "countTrailingZeros"];
 
 #[derive(Debug, Default)]
