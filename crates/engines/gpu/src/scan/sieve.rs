@@ -73,6 +73,8 @@ pub(super) struct SieveLine {
     pub(super) kind: LineKind,
     /// Whether its values may exceed a word.
     pub(super) is_wide: bool,
+    /// Whether a line of factors has only their counts, in half a word for each value.
+    pub(super) only_counts: bool,
     /// A point needs the values of the argument at its own offset plus these.
     shifts: RangeInclusive<i32>,
 }
@@ -172,6 +174,7 @@ impl SievePlan {
                 argument: call.argument.clone(),
                 kind,
                 is_wide: false,
+                only_counts: false,
                 shifts: 0..=0,
             });
         }
@@ -184,7 +187,7 @@ impl SievePlan {
     }
 
     pub(super) fn lists_factors(&self) -> bool {
-        self.lines.iter().any(|line| line.kind == LineKind::Factors)
+        self.lines.iter().any(|line| line.kind == LineKind::Factors && !line.only_counts)
     }
 
     /// Returns the most points of a piece of `run`, which is a power of two.
@@ -308,7 +311,11 @@ impl SieveLine {
 
     /// Returns the memory for `length` values.
     fn words(&self, length: u32) -> u32 {
-        if self.kind == LineKind::Factors { length + self.nodes(length) } else { length.div_ceil(u32::BITS) }
+        match self.kind {
+            LineKind::Factors if self.only_counts => length.div_ceil(2),
+            LineKind::Factors => length + self.nodes(length),
+            LineKind::Tested | LineKind::Untested => length.div_ceil(u32::BITS),
+        }
     }
 
     /// Returns `None` if a value is too large. A line of `is_prime` leaves out negative values, and a line of factors needs
