@@ -9,6 +9,11 @@ use rug::{Assign, Integer};
 use super::code::{Instruction, Operation, Routine};
 use crate::words;
 
+/// Wide operations of this weight take about as many lines of a kernel as all its other code may.
+const KERNEL_WEIGHT_MAX: u32 = 400;
+/// The weight of the tests for smaller numbers, which each test of primality has too.
+const WORD_TEST_WEIGHT: u32 = 32;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum WideOperation {
     /// From [`PROVEN_END`](words::PROVEN_END) on, it defers a number unless a divisor or the base 2 shows that it is
@@ -88,21 +93,37 @@ fn fibonacci_modulo(n: &Integer, modulus: &Integer) -> Integer {
     current.modulo(modulus)
 }
 
-fn has_wide_operation(code: &[Instruction]) -> bool {
-    code.iter().any(|instruction| match instruction {
-        Instruction::Compute { operation, .. } => matches!(operation, Operation::Wide(_)),
-        Instruction::If { then: first, otherwise: second, .. }
-        | Instruction::Loop { test: first, body: second, .. } => {
-            has_wide_operation(first) || has_wide_operation(second)
-        }
-        _ => false,
-    })
-}
-
 impl Routine {
     /// Returns whether it has a [`WideOperation`].
     #[must_use]
     pub fn is_wide(&self) -> bool {
-        has_wide_operation(&self.code)
+        self.wide_weight(&self.code) > 0
+    }
+
+    /// Returns whether its wide operations would make a kernel too long.
+    #[must_use]
+    pub fn is_too_wide(&self) -> bool {
+        self.wide_weight(&self.code) > KERNEL_WEIGHT_MAX
+    }
+
+    /// Returns about how many products of 32-bit limbs the code of the wide operations has, in pairs.
+    fn wide_weight(&self, code: &[Instruction]) -> u32 {
+        let weight = |instruction: &Instruction| match instruction {
+            Instruction::Compute { operation: Operation::Wide(operation), operands, .. } => {
+                let modulus_bits = operands.last().map_or(0, |modulus| self.bounds(modulus).bits());
+                let product = (modulus_bits / u32::BITS + 1).max(3).pow(2);
+                match operation {
+                    WideOperation::PowMod => 3 * product,
+                    WideOperation::FibonacciModulo => 4 * product,
+                    _ => product + WORD_TEST_WEIGHT,
+                }
+            }
+            Instruction::If { then: first, otherwise: second, .. }
+            | Instruction::Loop { test: first, body: second, .. } => {
+                self.wide_weight(first) + self.wide_weight(second)
+            }
+            _ => 0,
+        };
+        code.iter().map(weight).sum()
     }
 }

@@ -103,7 +103,8 @@ impl Draws {
 fn in_one_run(statement: &str, length: u32) -> LaneResult {
     let task = whole_task(statement);
     let run = PointRun { outer: Vec::new(), first: task.checked_scan().unwrap().point_at(0)[0], length };
-    let routine = scan::routines(&task, 0..=u128::from(length) - 1).pop().unwrap();
+    let mut routines = scan::routines(&task, 0..=u128::from(length) - 1);
+    let routine = routines.swap_remove(routines.iter().rposition(|routine| !routine.is_wide()).unwrap_or(0));
     LaneCode::new(&routine).run(&[run], 0, &Control::default()).unwrap()
 }
 

@@ -365,6 +365,8 @@ fn each_kernel_that_the_rule_promises_can_be_generated() {
         "(n + K)^(n + 1) % m",
         "(2^(n + K) * n * n + n - fib(n)^n) % m",
         "previous_prime(n + K)",
+        "previous_prime(n % 2^63 + K)",
+        "fib(n + K) % m^2 + (n + K)^n % (m * 2^9)",
         "omega(n + K) + big_omega(n - K)",
         "valuation(n + K, m)",
         "kronecker(n + K, m)",
@@ -389,8 +391,9 @@ fn each_kernel_that_the_rule_promises_can_be_generated() {
             longest = longest.max(count);
             let positions = 0..=whole.last;
             let routines = scan::routines(&ScanTask { last: 0, ..whole }, positions);
-            let shader = routines.last().and_then(|routine| ScanShader::generate(routine, Variant::Base));
-            assert!(shader.is_some(), "{count} of {term}");
+            let widest = routines.last().expect("a routine");
+            let shader = ScanShader::generate(widest, Variant::Base);
+            assert_eq!(shader.is_some(), !widest.is_too_wide(), "{count} of {term}");
         }
     }
     assert!(longest > 8);

@@ -132,7 +132,9 @@ impl ShaderDraft<'_> {
         ];
         let constants = constants.map(|(name, value)| format!("const {name}: u32 = {value}u;\n")).concat();
         let linked = library::link(&(constants + &functions.concat()), schedule, *variant);
-        (linked.lines <= INLINED_LINES_MAX).then(|| ScanShader {
+        // Wide operations have a limit of their own.
+        let lines_max = INLINED_LINES_MAX * (1 + usize::from(routine.is_wide()));
+        (linked.lines <= lines_max && !routine.is_too_wide()).then(|| ScanShader {
             source: linked.source,
             schedule,
             layout: layout.clone(),
