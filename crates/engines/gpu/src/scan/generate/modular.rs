@@ -120,13 +120,21 @@ impl ShaderWriter {
         let n = self.require(n, &IntegerBounds::new(1, u128::MAX));
         let parity = self.low_bits(&n, 1);
         self.require(&parity, &IntegerBounds::new(1, 1));
-        let a = self.congruent(a, &n);
-        let shifted = if n.bounds.bits() <= WORD_BITS {
-            self.define(&format!("word_jacobi({}, {})", a.word(0), n.word(0)), 2)
-        } else {
-            self.define(&format!("double_jacobi({}, {})", a.double(), n.double()), 2)
-        };
-        self.subtract(&ShaderInteger::of_limb(shifted), &ShaderInteger::constant(1))
+        let one = ShaderInteger::constant(1);
+        if n.bounds.bits() <= WORD_BITS {
+            let a = self.congruent(a, &n);
+            let shifted = self.define(&format!("word_jacobi({}, {})", a.word(0), n.word(0)), 2);
+            return self.subtract(&ShaderInteger::of_limb(shifted), &one);
+        }
+        // A division would take far more code than the symbol. (-1 / n) is -1 if n is 3 modulo 4.
+        let magnitude = self.magnitude(a);
+        let magnitude = self.require(&magnitude, &unsigned(2 * WORD_BITS));
+        let shifted = self.define(&format!("double_jacobi({}, {})", magnitude.double(), n.double()), 2);
+        let symbol = self.subtract(&ShaderInteger::of_limb(shifted), &one);
+        let is_negative = self.is_negative(a);
+        let second_bit = self.limb_shift_right(n.limbs[0], 1);
+        let flips = self.limb_and(is_negative, second_bit);
+        self.negate_if(flips, &symbol)
     }
 
     /// Splits n into its sign, a power of 2 and an odd part, for which the symbol is Jacobi's.
