@@ -5,10 +5,15 @@
 //
 //     fn evaluate_piece(piece: Piece, member: u32) -> Report
 //
-// The module `scan::generate` of crates/engines/gpu adds the constants that these files lack, and two functions:
+// The module `scan::generate` of crates/engines/gpu adds the constants that these files lack, and these functions:
 //
 //     fn evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals
 //     fn merged(left: PointTotals, right: PointTotals) -> PointTotals
+//
+// If the points are the terms of a running sum, two more write them into its column. Otherwise they do nothing:
+//
+//     fn keep_term(piece: Piece, offset: u32, totals: PointTotals)
+//     fn clear_terms(piece: Piece, local: u32)
 
 const WORKGROUP: u32 = 64u;
 // POINT_STEPS is zero if all points cost about the same.
@@ -16,7 +21,8 @@ const COUNTS_STEPS: bool = POINT_STEPS != 0u;
 
 struct Piece {
     length: u32,
-    // The limbs of each variable at the first point of the piece's stretch, and the points from there to the piece.
+    // The limbs of each variable at the first point of the piece's stretch, and the points from there to the piece. The ends of
+    // real bounds follow the variables, and then the place of that point in each column.
     first: array<u32, POINT_LIMBS>,
     skipped: u32,
     // The index of the piece's further words in `Work::words`.

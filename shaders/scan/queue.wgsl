@@ -72,7 +72,10 @@ fn open_queue(indices: IndexSet, local: u32) {
         skipped -= chunk_counts[chunk];
         position += chunk_words;
     }
-    var bits = bitmap_word(indices.start, position);
+    var bits = 0u;
+    if words > 0u {
+        bits = bitmap_word(indices.start, position);
+    }
     while left > 0u && position + 1u < words && countOneBits(bits) <= skipped {
         skipped -= countOneBits(bits);
         position += 1u;

@@ -43,6 +43,9 @@ fn evaluate_piece(piece: Piece, local: u32) -> Report {
     fill_bitmap(0u, postponed_words, 0u, local);
     let has_true_primes = sieve_lines(piece, local);
     let is_gated = IS_GATED != 0u && lines[0].length > 0u;
+    if IS_GATED != 0u {
+        clear_terms(piece, local);
+    }
     let candidates = select(piece.length, lines[0].length, is_gated);
     if HAS_SCREEN != 0u {
         open_queue(IndexSet(lines[0].start, select(0u, candidates, screens), !is_gated), local);
@@ -62,6 +65,7 @@ fn evaluate_piece(piece: Piece, local: u32) -> Report {
                 report.screen_gain += 1u - is_postponed * select(POSTPONED_COST, LOOPING_POSTPONED_COST, SCREEN_LOOPS > 0u);
                 if is_postponed == 0u {
                     report.totals = merged(report.totals, totals);
+                    keep_term(piece, offset, totals);
                     report.stop = min(report.stop, stop);
                 } else {
                     set_bit(0u, offset);
@@ -77,7 +81,9 @@ fn evaluate_piece(piece: Piece, local: u32) -> Report {
         let offset = select(index, gate_offset(piece, index), is_gated && !screens);
         if begin_point(piece, offset, report.stop, POINT_LOOPS) {
             load_steps();
-            report.totals = merged(report.totals, evaluate(piece.first, piece.skipped + offset));
+            let totals = evaluate(piece.first, piece.skipped + offset);
+            report.totals = merged(report.totals, totals);
+            keep_term(piece, offset, totals);
             report.stop = min(report.stop, point_stop(offset, POINT_STEPS));
             store_steps();
         }

@@ -32,6 +32,7 @@ fn evaluate_piece(piece: Piece, member: u32) -> Report {
             report.stop = point_stop(offset, POINT_STEPS);
             if is_paused == 0u {
                 report.totals = merged(report.totals, totals);
+                keep_term(piece, offset, totals);
                 units_left = LOOP_UNITS_MAX;
                 finished += 1u;
                 // The length of a loop often depends on the lowest bits of its point, so the members swap places.

@@ -8,7 +8,9 @@ fn evaluate_piece(piece: Piece, member: u32) -> Report {
         turns_taken += 1u;
         units_left = LOOP_UNITS_MAX;
         load_steps();
-        report.totals = merged(report.totals, evaluate(piece.first, offset));
+        let totals = evaluate(piece.first, offset);
+        report.totals = merged(report.totals, totals);
+        keep_term(piece, offset, totals);
         report.stop = point_stop(offset, POINT_STEPS);
         store_steps();
     }

@@ -36,6 +36,7 @@ const FREE_BUFFERS_MAX: usize = 16;
 const WORKGROUP_STORAGE_BYTES: u32 = 16 << 10;
 /// The binding of [`DispatchSetup::memory`].
 const MEMORY_BINDING: u32 = 2;
+pub(super) const COLUMNS_BINDING: u32 = 3;
 const COMPILER_THREAD: &str = "compiler";
 
 /// The checks that naga adds to every kernel. They leave out its 64-bit counter in each loop, which costs a tenth of
@@ -92,6 +93,8 @@ pub(super) struct DispatchSetup<'a> {
     pub(super) blank: u32,
     /// A buffer that outlives the dispatch, for a kernel with the layout [`Device::layout_with_memory`].
     pub(super) memory: Option<(&'a wgpu::BindGroupLayout, &'a wgpu::Buffer)>,
+    /// The columns of running sums, for a kernel with the layout [`Device::layout_with_columns`].
+    pub(super) columns: Option<(&'a wgpu::BindGroupLayout, &'a wgpu::Buffer)>,
 }
 
 /// A submitted dispatch whose output has not been read yet.
@@ -216,7 +219,7 @@ impl Device {
         workgroups: u32,
     ) -> Result<PendingDispatch, GpuError> {
         self.check()?;
-        let setup = DispatchSetup { blank: SENTINEL, memory: None };
+        let setup = DispatchSetup { blank: SENTINEL, memory: None, columns: None };
         self.launch_with(setup, &self.kernel(kernel)?, kernel.shader.name(), input, output_bytes, workgroups)
     }
 
@@ -255,9 +258,11 @@ impl Device {
             receipt::receipt_binding(&buffers.output, receipt_offset),
         ];
         entries.extend(setup.memory.map(|(_, buffer)| buffer_binding(MEMORY_BINDING, buffer, buffer.size())));
+        entries
+            .extend(setup.columns.map(|(_, buffer)| buffer_binding(COLUMNS_BINDING, buffer, buffer.size())));
         let bind_group = self.gpu.create_bind_group(&wgpu::BindGroupDescriptor {
             label: None,
-            layout: setup.memory.map_or(&self.layout, |(layout, _)| layout),
+            layout: setup.columns.or(setup.memory).map_or(&self.layout, |(layout, _)| layout),
             entries: &entries,
         });
         let mut encoder = self.gpu.create_command_encoder(&wgpu::CommandEncoderDescriptor::default());
@@ -393,6 +398,16 @@ impl Device {
     /// Returns [`Device::layout`] with a third buffer.
     pub(super) fn layout_with_memory(&self, is_read_only: bool) -> wgpu::BindGroupLayout {
         bind_group_layout(&self.gpu, &[storage_entry(MEMORY_BINDING, is_read_only)])
+    }
+
+    /// Returns [`Device::layout`] with the columns of running sums, and perhaps a memory to read. Returns `None` if the
+    /// adapter cannot bind so many buffers.
+    pub(super) fn layout_with_columns(&self, has_memory: bool) -> Option<wgpu::BindGroupLayout> {
+        let memory = has_memory.then(|| storage_entry(MEMORY_BINDING, true));
+        let further: Vec<_> = memory.into_iter().chain([storage_entry(COLUMNS_BINDING, false)]).collect();
+        // The input, the output and the receipt are the others.
+        let fits = further.len() + 3 <= self.gpu.limits().max_storage_buffers_per_shader_stage as usize;
+        fits.then(|| bind_group_layout(&self.gpu, &further))
     }
 
     pub(super) fn buffer(&self, size: u64, usage: wgpu::BufferUsages) -> wgpu::Buffer {

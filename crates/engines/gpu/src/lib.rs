@@ -111,7 +111,7 @@ pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
 pub use receipt::ReceiptFault;
-pub use scan::{GpuAccelerator, LaneSchedule, RunForm, ScanShader};
+pub use scan::{ColumnAccess, ColumnUse, GpuAccelerator, LaneSchedule, RunForm, ScanShader, prefix_source};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 pub use slurm::SlurmCardsError;
 

@@ -70,6 +70,10 @@ impl Feature {
     pub(crate) const REAL_TERMS: Self = Self(Dialect::Ninth);
     /// Kernels compute with fractions.
     pub(crate) const KERNEL_FRACTIONS: Self = Self(Dialect::Ninth);
+    /// A checksum leaves out a real bound, and kernels compare with such bounds.
+    pub(crate) const REAL_BOUNDS: Self = Self(Dialect::Tenth);
+    /// Kernels add up running sums of integers.
+    pub(crate) const KERNEL_SUMS: Self = Self(Dialect::Tenth);
     /// A request without a header may be for any statement that a plan could cut from its text.
     pub(crate) const WHOLE_REQUESTS: Self = Self(Dialect::Tenth);
 }

@@ -172,6 +172,12 @@ impl Ball {
         Self::around(middle, 5.0 * ROUNDOFF * middle.abs()).exact_if(true)
     }
 
+    /// Returns a ball that holds both, and all numbers between them.
+    pub fn spanning(self, other: Self) -> Self {
+        let error = 0.5 * (self.middle - other.middle).abs() + larger(self.radius, other.radius);
+        Self::around(0.5 * (self.middle + other.middle), error).exact_if(error == 0.0)
+    }
+
     /// Gives up the claim that the value is exact.
     #[inline(always)]
     pub fn blurred(self) -> Self {

@@ -29,8 +29,8 @@
 pub(crate) mod history;
 mod sides;
 
-pub(crate) use self::sides::fraction_words;
 pub use self::sides::{NEARNESS_SCALE, PrecisePoints, SideRule};
+pub(crate) use self::sides::{RealBounds, Side, fraction_words};
 
 /// The factors are odd, so a change in one limb always changes the folded value.
 pub const FOLD_FACTORS: [u32; 4] = [1, 0x85eb_ca6b, 0xc2b2_ae35, 0x27d4_eb2f];

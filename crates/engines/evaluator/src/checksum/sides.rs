@@ -4,7 +4,10 @@
 //! **A fraction** gives two values: its floor, and the floor of [`NEARNESS_SCALE`] over its distance from the nearest
 //! integer. Neither needs the lowest terms.
 //!
-//! **In a scan [with real terms](Scan::has_real_terms)**, a routine does not know the digits of a side, or even whether it
+//! **A comparison with a [real bound](Scan::real_bounds)** gives its other side, and then its truth: 1, 0, or 2 if it is
+//! unsettled. A card can compute that without any real number. All else in such a scan counts as if it had no real terms.
+//!
+//! **In any other scan [with real terms](Scan::has_real_terms)**, a routine does not know the digits of a side, or even whether it
 //! is exact. Outside loops, the checksum then absorbs:
 //!
 //! - each integer result of a function that [is evidence](Function::is_evidence). Calls within the gate are left out, and
@@ -44,7 +47,7 @@ pub struct PrecisePoints {
 impl SideRule {
     #[must_use]
     pub fn of(scan: &Scan) -> Self {
-        if scan.has_real_terms() {
+        if scan.has_real_terms() && scan.real_bounds().is_empty() {
             let mut first = scan.point_at(0);
             first.resize(scan.header.variables.len(), 1);
             let steps = scan.table_reads(None).into_iter().flat_map(|read| read.steps);
@@ -75,6 +78,33 @@ impl SideRule {
     #[must_use]
     pub fn is_precise_at(self, point: &[i128]) -> bool {
         matches!(self, Self::Reals { precise, .. } if precise.key == PrecisePoints::key_of(point))
+    }
+}
+
+/// The real bounds of a scan, by the addresses of their steps.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RealBounds(Vec<usize>);
+
+/// A side of a comparison.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Side {
+    Left,
+    Right,
+}
+
+impl RealBounds {
+    pub(crate) fn of(scan: &Scan) -> Self {
+        Self(scan.real_bounds().into_iter().map(|steps| steps.as_ptr().addr()).collect())
+    }
+
+    /// Returns the side of a comparison that is a bound, if one is.
+    pub(crate) fn side_of(&self, left: &[PostfixStep], right: &[PostfixStep]) -> Option<Side> {
+        self.side_at([left, right].map(|steps| steps.as_ptr().addr()))
+    }
+
+    /// Like [`RealBounds::side_of`], for the addresses of the sides.
+    pub(crate) fn side_at(&self, [left, right]: [usize; 2]) -> Option<Side> {
+        self.0.contains(&left).then_some(Side::Left).or(self.0.contains(&right).then_some(Side::Right))
     }
 }
 

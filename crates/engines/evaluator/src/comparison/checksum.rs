@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use expression::Scan;
 use reference::{Evaluation, Traced, Value};
 use rug::Rational;
 
@@ -11,13 +12,47 @@ use super::{
 };
 use crate::{
     ball::size_word,
+    checksum::{RealBounds, Side},
     routine::{FoldedChecksum, NEARNESS_SCALE, SideRule},
 };
 
+/// The loop of a scan with real bounds, after its rewrites. A definition may hide a bound in the user's text.
+#[derive(Debug)]
+pub(super) struct BoundedLoop {
+    rewritten: Loop,
+    bounds: RealBounds,
+}
+
+impl BoundedLoop {
+    pub(super) fn of(scan: &Scan) -> Option<Self> {
+        scan.without_real_bounds()?;
+        let copy = scan.clone();
+        let bounds = RealBounds::of(&copy);
+        // The move keeps the addresses of the steps.
+        Some(Self { rewritten: Loop { header: copy.header, body: copy.body, ..Loop::of_scan(scan) }, bounds })
+    }
+}
+
 impl Subject {
     /// Returns the [checksum](FoldedChecksum) that the point must have. Returns `None` if that takes the digits of a side.
-    pub(super) fn checksum(&self, point: &[i128], plain: &PlainPoint, covers_filter: bool) -> Option<u128> {
-        self.checksum_with(point, plain, covers_filter, true)
+    /// `carried` is as in [`FastPoint`].
+    pub(super) fn checksum(
+        &self,
+        evaluation: &mut Evaluation<'_>,
+        (point, carried): (&[i128], &[reference::Result<Value>]),
+        plain: &PlainPoint,
+        covers_filter: bool,
+    ) -> Option<u128> {
+        let Some(BoundedLoop { rewritten, bounds }) = &self.bounded else {
+            return self.checksum_with(point, plain, covers_filter, true);
+        };
+        // The rewrites keep the order of the comparisons.
+        let found = rewritten.evaluate(evaluation, self.constants(), point, carried).ok()?;
+        let sides = found.trace.events.iter().filter_map(|event| match event {
+            Traced::Compared { terms, .. } => Some(bounds.side_at(*terms)),
+            _ => None,
+        });
+        self.checksum_with(point, &without_bounds(plain, sides), covers_filter, true)
     }
 
     /// Returns whether the checksums differ only because an inlined definition has moved the calls in its arguments.
@@ -65,7 +100,7 @@ impl Subject {
         }
         let mut sized = BTreeSet::new();
         for (index, event) in events.iter().enumerate().filter(|_| has_reals) {
-            if let Traced::Compared { right_events } = event {
+            if let Traced::Compared { right_events, .. } = event {
                 sized.extend([index - 1 - right_events, index - 1]);
             }
         }
@@ -77,7 +112,7 @@ impl Subject {
         for (index, event) in events.iter().enumerate().skip(first) {
             match event {
                 Traced::Side(side) if !sized.contains(&index) => self.absorb_side(&mut checksum, side)?,
-                Traced::Compared { right_events } if has_reals => {
+                Traced::Compared { right_events, .. } if has_reals => {
                     checksum.absorb(size(side(index - 1 - right_events)?, side(index - 1)?)?);
                 }
                 Traced::Call(function, value) if takes_calls && self.sides.takes_values_of(*function) => {
@@ -109,6 +144,22 @@ impl Subject {
         }
         Some(())
     }
+}
+
+/// Swaps each real bound of a trace with the end of its comparison, which adds nothing, and puts the truth there.
+/// `sides` says for each comparison which side is a bound.
+fn without_bounds(plain: &PlainPoint, mut sides: impl Iterator<Item = Option<Side>>) -> PlainPoint {
+    let mut changed = plain.clone();
+    for (index, event) in plain.trace.events.iter().enumerate() {
+        if let Traced::Compared { right_events, truth, .. } = *event
+            && let Some(side) = sides.next().flatten()
+        {
+            let bound = index - 1 - if side == Side::Left { right_events } else { 0 };
+            changed.trace.events.swap(bound, index);
+            changed.trace.events[index] = Traced::Decision(truth);
+        }
+    }
+    changed
 }
 
 /// Returns the size word of two sides, unless a less precise enclosure could give another.

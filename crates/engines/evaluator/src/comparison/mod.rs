@@ -38,7 +38,7 @@ pub use self::{
 };
 pub(crate) use self::{
     exact::ComparedEvaluator,
-    stretch::Stretch,
+    stretch::{Stretch, StretchSums},
     subject::Subject,
     tables::{PrefixStart, TableSubject},
     task::Comparison,

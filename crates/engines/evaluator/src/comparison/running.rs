@@ -94,6 +94,20 @@ impl Subject {
             .then(|| Contrast::new(fast.describe(written.role), plain.describe(written.role)))
     }
 
+    /// Returns the sums at `point`, given those at the value before it.
+    pub(super) fn sums_with_terms_at(
+        &self,
+        evaluation: &mut Evaluation<'_>,
+        point: &[i128],
+        before: Vec<reference::Result<Value>>,
+    ) -> Vec<reference::Result<Value>> {
+        let Some(running) = self.running_sums() else { return before };
+        let (outer, later) = point.split_at(running.variable);
+        let values = later[0].saturating_sub(1)..later[0];
+        let sums = running.sums.iter().zip(before);
+        sums.map(|(sum, before)| self.add_terms(evaluation, sum, outer, before, values.clone())).collect()
+    }
+
     /// Adds the terms that a sum gains while its variable goes from the start of `values` to their end.
     fn add_terms(
         &self,

@@ -8,6 +8,7 @@ use reference::Value;
 
 use super::{
     allowance::POINT_NS,
+    running::SumsAt,
     subject::{Contrast, Contribution, Subject},
     task::ChunkBudget,
 };
@@ -25,6 +26,13 @@ pub(crate) struct Stretch {
     pub(crate) run: usize,
     pub(crate) offsets: Range<u32>,
     budget: ChunkBudget,
+}
+
+/// The running sums that a card has before a stretch, and at its last point. Both are empty in a scan without any.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct StretchSums<'s> {
+    pub(crate) before: &'s [i128],
+    pub(crate) after: &'s [i128],
 }
 
 impl Subject {
@@ -54,6 +62,7 @@ impl Subject {
         stretch: &Stretch,
         rows: &[PointRun],
         totals: &PointTotals,
+        sums: StretchSums<'_>,
     ) -> Option<Difference> {
         let point =
             |row: &PointRun, offset| [row.outer.as_slice(), &[row.first + i128::from(offset)]].concat();
@@ -62,7 +71,7 @@ impl Subject {
         let contrast = self
             .comparison
             .allowance
-            .paying(1, || self.contrast_totals(&points, totals, stretch.budget.point_units))?;
+            .paying(1, || self.contrast_totals(&points, totals, sums, stretch.budget.point_units))?;
         let [first, last] =
             [points.first()?, points.last()?].map(|point| point_names::named(&self.scan, point));
         let point = if points.len() == 1 { first } else { format!("{first} to {last}") };
@@ -79,18 +88,28 @@ impl Subject {
         self.comparison.report(difference)
     }
 
-    fn contrast_totals(&self, points: &[Vec<i128>], fast: &PointTotals, units: u64) -> Option<Contrast> {
+    fn contrast_totals(
+        &self,
+        points: &[Vec<i128>],
+        fast: &PointTotals,
+        sums: StretchSums<'_>,
+        units: u64,
+    ) -> Option<Contrast> {
         let own = self.own_loop();
         let mut plain = PointTotals::default();
         // With real terms, the checksum depends on which definitions are inlined.
         let mut checksum = (!self.sides.has_reals()).then_some(0);
         self.comparison.evaluate(units, |mut evaluation| {
+            let mut carried = values_of(sums.before);
             for point in points {
-                let found = match own.evaluate(&mut evaluation, self.constants(), point, &[]) {
+                carried = self.sums_with_terms_at(&mut evaluation, point, carried);
+                let found = match own.evaluate(&mut evaluation, self.constants(), point, &carried) {
                     Ok(found) => found,
                     Err(stop) => return Contrast::of_stop(described(fast), stop),
                 };
-                checksum = checksum.zip(self.checksum(point, &found, true)).map(|(sum, more)| sum + more);
+                checksum = checksum.and_then(|sum| {
+                    Some(sum + self.checksum(&mut evaluation, (point, &carried), &found, true)?)
+                });
                 match found.contribution {
                     Contribution::Nothing => {}
                     Contribution::Hit => plain.hits += 1,
@@ -103,9 +122,19 @@ impl Subject {
             }
             plain.checksum = checksum.unwrap_or(fast.checksum);
             plain.coverage = fast.coverage;
-            (plain != *fast).then(|| Contrast::new(described(fast), described(&plain)))
+            if plain != *fast {
+                return Some(Contrast::new(described(fast), described(&plain)));
+            }
+            let at = SumsAt { point: points.last()?.clone(), sums: values_of(sums.after) };
+            let carried: Vec<Value> = carried.into_iter().collect::<Result<_, _>>().ok()?;
+            Contrast::of_values("the running sum", &at.sums, &carried)
+                .or_else(|| self.contrast_sums(&mut evaluation, &at, None))
         })
     }
+}
+
+fn values_of(sums: &[i128]) -> Vec<reference::Result<Value>> {
+    sums.iter().map(|sum| Ok(Value::of(*sum))).collect()
 }
 
 fn described(totals: &PointTotals) -> String {

@@ -10,6 +10,7 @@ use rug::Integer;
 
 use super::{
     allowance::POINT_UNITS_MAX,
+    checksum::BoundedLoop,
     task::{Comparison, Sample},
     written::{BodyRole, Loop},
 };
@@ -26,6 +27,8 @@ pub(crate) struct Subject {
     pub(super) comparison: Arc<Comparison>,
     pub(super) scan: Scan,
     pub(super) sides: SideRule,
+    /// `None` unless the scan has real bounds.
+    pub(super) bounded: Option<BoundedLoop>,
     part: u32,
     /// The scan's own loop, if that is not the one in the text.
     rewritten: Option<Loop>,
@@ -60,7 +63,7 @@ pub(super) struct FastPoint<'p> {
 }
 
 /// What the reference finds at a point.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct PlainPoint {
     pub(super) contribution: Contribution,
     pub(super) trace: Trace,
@@ -163,6 +166,7 @@ impl Subject {
             comparison: Arc::clone(comparison),
             scan: scan.clone(),
             sides: SideRule::of(scan),
+            bounded: BoundedLoop::of(scan),
             part: WHOLE_PART,
             rewritten: scan.running.as_ref().map(|_| Loop::of_scan(scan)),
             fast_constants,
@@ -176,6 +180,7 @@ impl Subject {
             comparison: Arc::clone(&self.comparison),
             scan: scan.clone(),
             sides: SideRule::of(scan),
+            bounded: BoundedLoop::of(scan),
             part: sums.find(|(_, sum)| sum.terms == *scan).map_or(VARIANT_PART, |(part, _)| part),
             rewritten: Some(Loop::of_scan(scan)),
             fast_constants: self.fast_constants.clone(),
@@ -228,7 +233,7 @@ impl Subject {
         if plain.trace.has_enclosure && !fast.is_evident {
             return None;
         }
-        let checksum = self.checksum(fast.point, &plain, fast.covers_filter)?;
+        let checksum = self.checksum(evaluation, (fast.point, &fast.carried), &plain, fast.covers_filter)?;
         let fast_checksum = fast.checksum.filter(|fast| *fast != checksum)?;
         if self.sides.has_reals() && self.has_moved_calls(evaluation, fast, &plain)? {
             return None;

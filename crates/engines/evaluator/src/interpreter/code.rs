@@ -28,6 +28,7 @@ use job::expressions::{Coverage, HeaderCoverage};
 
 use super::lists::ListKind;
 use crate::{
+    checksum::{RealBounds, Side},
     choices::{Choices, Costs},
     number_theory::literal,
     values::{remainder::DividendCode, value::StackValue},
@@ -76,6 +77,8 @@ pub(crate) enum EvalOp {
         operator: Comparison,
         is_negated: bool,
     },
+    /// Adds the top truth to the evidence.
+    Decision,
     IsPrime,
     IsSquare,
     IsPower,
@@ -284,6 +287,7 @@ pub(crate) struct CodeBuilder<'e> {
     /// Maps the first step of a term, its length and a source, to the number of its read or its invariant term.
     shared: BTreeMap<(*const PostfixStep, usize, TermSource), usize>,
     invariant_terms: usize,
+    real_bounds: RealBounds,
 }
 
 impl<'e> CodeBuilder<'e> {
@@ -297,6 +301,7 @@ impl<'e> CodeBuilder<'e> {
             reads: &[],
             shared: BTreeMap::new(),
             invariant_terms: 0,
+            real_bounds: RealBounds::default(),
         }
     }
 
@@ -305,6 +310,10 @@ impl<'e> CodeBuilder<'e> {
             self.shared.insert((read.steps.as_ptr(), read.steps.len(), TermSource::Table), number);
         }
         Self { reads, ..self }
+    }
+
+    pub(crate) fn with_real_bounds(self, real_bounds: RealBounds) -> Self {
+        Self { real_bounds, ..self }
     }
 
     /// Compiles an expression with `variables` variables in scope, and returns its address.
@@ -369,8 +378,13 @@ impl<'e> CodeBuilder<'e> {
             match next {
                 PendingFormula::Begin(index) => match formulas[index as usize] {
                     LogicFormula::Compare { operator, left, right } => {
-                        self.observed(expression.term(left), scope, true);
-                        self.observed(expression.term(right), scope, true);
+                        let [left, right] = [left, right].map(|side| expression.term(side));
+                        if let Some(bound) = self.real_bounds.side_of(left, right) {
+                            self.bounded_comparison(operator, [left, right], bound, scope);
+                            continue;
+                        }
+                        self.observed(left, scope, true);
+                        self.observed(right, scope, true);
                         let is_negated = pending.pop_if(|next| matches!(next, PendingFormula::Not)).is_some();
                         self.emit(EvalOp::Compare { operator, is_negated });
                     }
@@ -422,6 +436,22 @@ impl<'e> CodeBuilder<'e> {
                 }
             }
         }
+    }
+
+    /// Compiles a comparison with a real bound. The evidence takes its truth in place of that side.
+    #[inline(never)]
+    fn bounded_comparison(
+        &mut self,
+        operator: Comparison,
+        [left, right]: [&'e [PostfixStep]; 2],
+        bound: Side,
+        scope: CodeScope,
+    ) {
+        for (side, steps) in [(Side::Left, left), (Side::Right, right)] {
+            if side == bound { self.steps(steps, scope) } else { self.observed(steps, scope, true) }
+        }
+        self.emit(EvalOp::Compare { operator, is_negated: false });
+        self.emit(EvalOp::Decision);
     }
 
     /// Compiles an argument of a predicate.

@@ -284,6 +284,10 @@ impl<'a> Evaluator<'a> {
             EvalOp::Recall(read, target) => return jump_if(self.recall(*read)?, target),
             EvalOp::Side { is_compared } => self.side(*is_compared)?,
             EvalOp::Compare { operator, is_negated } => self.compare(*operator, *is_negated)?,
+            EvalOp::Decision => {
+                let truth = self.pop_truth()?;
+                self.push_decision(truth);
+            }
             EvalOp::IsPrime => self.test_prime()?,
             EvalOp::IsSquare => self.test_square()?,
             EvalOp::IsPower => self.test_power()?,

@@ -25,7 +25,7 @@ use crate::{
         rules::AnswerRules,
         work::{EvalStop, WorkBudget, malformed, refuse},
     },
-    checksum::SideRule,
+    checksum::{RealBounds, SideRule},
     choices::{Costs, PointBudget},
     interpreter::{
         code::{CodeAddress, CodeBuilder, EvalCode},
@@ -173,7 +173,9 @@ impl<'s> PointEvaluator<'s> {
     fn compiled(scan: &'s Scan, setup: PointSetup<'s>, tables: TaskTables<'s>) -> (Self, Vec<CodeAddress>) {
         let headers = scan.headers();
         let tables = ScanTables::new(scan, tables);
-        let mut builder = CodeBuilder::new(setup.rules.choices, &headers).with_reads(&tables.reads);
+        let mut builder = CodeBuilder::new(setup.rules.choices, &headers)
+            .with_reads(&tables.reads)
+            .with_real_bounds(RealBounds::of(scan));
         let constants: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let variables = (constants.len()..).zip(&scan.header.variables);

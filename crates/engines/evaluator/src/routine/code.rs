@@ -7,6 +7,7 @@ use rug::Integer;
 use super::{
     ChecksumKind, EntryPart, WideOperation,
     bounds::{IntegerBounds, RegisterWidth},
+    stretch_bounds::StretchBound,
 };
 use crate::{ball::INTEGER_BITS, words::FactorList};
 
@@ -36,6 +37,8 @@ pub struct Routine {
     /// An engine must defer a point before the `turn_units` of all its turns, with what it spends, exceed this.
     pub loop_units_max: u64,
     pub gate: Option<RoutineGate>,
+    /// Only a routine for an accelerator has any.
+    pub stretch_bounds: Vec<StretchBound>,
     /// Whether the terms of its `min` or `max` are balls.
     pub yields_balls: bool,
 }

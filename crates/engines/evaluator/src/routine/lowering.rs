@@ -15,6 +15,7 @@ mod loops;
 mod number;
 mod powers;
 mod prime_steps;
+mod real_bounds;
 mod reals;
 mod recurrence;
 mod remainder;
@@ -31,9 +32,10 @@ use expression::{
 use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
 
-pub(crate) use self::number::Expectation;
+pub(crate) use self::{number::Expectation, real_bounds::BoundForm};
 use self::{
     number::{Number, StackEntry},
+    real_bounds::BoundLowering,
     wide::{RoutineList, WideNeed},
 };
 use super::{
@@ -81,6 +83,7 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) reads: &'s [TableRead<'s>],
     /// Whether the routine fills a table that also stores turns, and so yields [packed entries](super::PackedEntry).
     pub(crate) packs_entries: bool,
+    pub(crate) bound_form: BoundForm,
 }
 
 impl RoutineSource<'_> {
@@ -148,6 +151,7 @@ struct Lowering<'s> {
     /// The variables of the scan, once the gate is passed.
     point: Vec<Bounded>,
     sides: SideRule,
+    real_bounds: BoundLowering,
     expectation: Expectation,
     /// The lowest expectation above the current one that would change the routine.
     next_expectation: Option<Expectation>,
@@ -189,6 +193,7 @@ impl<'s> Lowering<'s> {
             constants: source.constants,
             point: Vec::new(),
             sides: source.sides,
+            real_bounds: BoundLowering::new(source.scan, source.bound_form),
             expectation,
             next_expectation: None,
             is_in_iteration: false,
@@ -258,6 +263,7 @@ impl<'s> Lowering<'s> {
             code: self.builder.close(),
             goal,
             gate,
+            stretch_bounds: std::mem::take(&mut self.real_bounds.lowered),
             yields_balls: part == RoutinePart::Whole && source.scan.seeks_real_record(),
             checksum: source.checksum,
             loop_units_max: source.point_units.checked_sub(units)?,

@@ -6,6 +6,7 @@
 //! exact arithmetic evaluates it. So an engine may defer any point without changing the answer.
 //!
 //! A fraction is a pair of registers. A real number is one register that holds a [ball](crate::ball), which only the CPU has.
+//! An accelerator gets a [`StretchBound`] in place of a real bound.
 
 mod bounds;
 mod builder;
@@ -16,6 +17,7 @@ mod lowering;
 mod nearby;
 mod points;
 mod polynomial;
+mod stretch_bounds;
 mod wide;
 
 pub use self::{
@@ -27,11 +29,12 @@ pub use self::{
     linear::{LinearArgument, Progression, SievedCall},
     nearby::{NearbyCall, NearbyLine},
     points::{PointRun, PointTotals},
+    stretch_bounds::StretchBound,
     wide::WideOperation,
 };
 pub(crate) use self::{
     code::{LISTED_VALUES_MAX, PackedEntry},
-    lowering::{Expectation, RoutineSource},
+    lowering::{BoundForm, Expectation, RoutineSource},
 };
 pub use crate::{
     checksum::{

@@ -14,6 +14,14 @@ pub struct PointRun {
     pub length: u32,
 }
 
+impl PointRun {
+    /// Returns the value of the last variable at the last point. The run must lie within a row.
+    #[must_use]
+    pub fn last(&self) -> i128 {
+        self.first + i128::from(self.length - 1)
+    }
+}
+
 /// The contribution of a set of points to a block.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PointTotals {

@@ -2,7 +2,7 @@
 
 use arithmetic::control::Cancelled;
 
-use super::wrapped::WrappedRows;
+use super::{summed::SumsAccelerator, wrapped::WrappedRows};
 use crate::routine::{PointRun, PointTotals, Routine};
 
 /// A device that runs routines, and leaves the rest to the CPU.
@@ -42,6 +42,11 @@ pub trait Accelerator {
         on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
     ) -> Result<Vec<PointRunReport>, Self::Error> {
         self.run(routine, runs, on_cpu)
+    }
+
+    /// Returns its means for running sums, if it has any.
+    fn for_sums(&self) -> Option<&dyn SumsAccelerator<Error = Self::Error>> {
+        None
     }
 
     /// Returns the run on which the CPU has contradicted the device, if that is why it has failed.

@@ -131,6 +131,20 @@ impl LazySums {
         sum.catch_up(terms, &self.outer, value)
     }
 
+    /// Lets `advance` take each sum to `value` of the variable. It gets the index of the sum, and the value that the sum has
+    /// reached.
+    pub(super) fn advance_with<E>(
+        &mut self,
+        value: i128,
+        mut advance: impl FnMut(usize, &mut Carried, i128) -> Result<(), E>,
+    ) -> Result<(), E> {
+        for (index, sum) in self.sums.iter_mut().enumerate().filter(|(_, sum)| sum.reached < value) {
+            advance(index, &mut sum.value, sum.reached)?;
+            *sum = LazySum::at(sum.value.clone(), value);
+        }
+        Ok(())
+    }
+
     /// Returns all sums at `value` of their variable. `outer` has the variables before that.
     pub(super) fn values_at(
         &mut self,

@@ -7,6 +7,7 @@ mod enclosed_sums;
 mod history;
 mod lazy_sums;
 mod look_on;
+mod offload;
 mod ordered;
 mod part;
 mod plain_sums;
@@ -14,6 +15,7 @@ mod running;
 mod scanner;
 mod split;
 mod stage;
+mod summed;
 mod tables;
 mod terms;
 mod tiers;
@@ -28,17 +30,19 @@ use job::expressions::{BlockEnd, CarriedValue, ComparedPlace, Difference, ScanTa
 pub use self::{
     accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
     history::answer_range,
+    summed::{BatchSum, SummedBatch, SummedOnCpu, SummedReports, SumsAccelerator},
     wrapped::WrappedRows,
 };
 pub use crate::cache::ScanCache;
 use arithmetic::control::{Cancelled, Control};
 
 use self::{
-    ordered::{OrderedScanner, ScanFilters},
+    ordered::{OrderedScanner, OrderedTuning, ScanFilters},
     part::ScanPart,
     scanner::{BlockScanner, ScanTuning, report_progress},
     stage::{Stage, StageRules},
     tables::{TableSources, tables_of},
+    tiers::RoutineTiers,
     walk::PointWalk,
 };
 use crate::{
@@ -261,6 +265,16 @@ pub fn scan_block_exactly(
 /// Returns the routines for the first points at `positions`: the one that is tried first, and a wider one if that differs.
 #[must_use]
 pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine> {
+    first_tiers(task, positions).routines
+}
+
+/// Like [`routines`], in the form that an accelerator gets.
+#[must_use]
+pub fn accelerated_routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine> {
+    first_tiers(task, positions).accelerated().to_vec()
+}
+
+fn first_tiers(task: &ScanTask, positions: RangeInclusive<u128>) -> RoutineTiers {
     let control = Control::default();
     let pass = FastPass::new(task, None, &control);
     let Some((scan, _)) = pass
@@ -268,14 +282,14 @@ pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine
         .as_ref()
         .filter(|(scan, _)| !scan.is_ordered() || (scan.seeks_real_record() && scan.running.is_none()))
     else {
-        return Vec::new();
+        return RoutineTiers::default();
     };
     let setup = point_setup(task, scan, &control);
-    let Ok(evaluator) = ComparedEvaluator::new(scan, setup, None) else { return Vec::new() };
+    let Ok(evaluator) = ComparedEvaluator::new(scan, setup, None) else { return RoutineTiers::default() };
     let scanner = BlockScanner::new(scan, positions.clone(), setup, evaluator);
     let mut walk = scanner.walk(&positions);
-    let Ok(Some(row)) = walk.row() else { return Vec::new() };
-    scanner.tiers(&scanner.sides_with(row, &[])).routines
+    let Ok(Some(row)) = walk.row() else { return RoutineTiers::default() };
+    scanner.tiers(&scanner.sides_with(row, &[]))
 }
 
 fn block_on_cpu(
@@ -364,7 +378,7 @@ fn looked_on(
 /// The scanner of a task, with what it has learned about its speed.
 enum TaskScanner<'s> {
     Pointwise { scanner: Box<BlockScanner<'s>>, tuning: Box<ScanTuning> },
-    Ordered { scanner: Box<OrderedScanner<'s>>, chunk_points: u32 },
+    Ordered { scanner: Box<OrderedScanner<'s>>, tuning: OrderedTuning },
 }
 
 /// The positions of a block that are left, and the result of those before them.
@@ -405,7 +419,7 @@ impl<'s> TaskScanner<'s> {
         // Chunks grow by the clock. A repeated comparison must not depend on that, so it begins with the largest.
         let is_repeated = comparison.is_some_and(|comparison| comparison.is_repeated());
         let chunk_points = if is_repeated { scanner.chunk_points_max() } else { 0 };
-        Ok(Self::Ordered { scanner, chunk_points })
+        Ok(Self::Ordered { scanner, tuning: OrderedTuning { chunk_points, ahead: None } })
     }
 
     fn scan<A: Accelerator>(
@@ -422,11 +436,18 @@ impl<'s> TaskScanner<'s> {
                 tuning.later_blocks = later_blocks;
                 scanner.scan(&mut walk, &mut part, listed_max, tuning, accelerator, after_batch)?;
             }
-            Self::Ordered { scanner, chunk_points } => {
-                accelerator.allow_cpu()?;
+            Self::Ordered { scanner, tuning } => {
+                tuning.ahead = tuning.ahead.take().or_else(|| scanner.sums_ahead(accelerator));
+                match &mut tuning.ahead {
+                    Some(ahead) => {
+                        let blocks = [&positions].into_iter().chain(&later_blocks);
+                        ahead.block_ends = blocks.map(|block| *block.end()).collect();
+                    }
+                    None => accelerator.allow_cpu()?,
+                }
                 let mut walk = scanner.walk(&positions);
                 walk.evaluated_values = evaluated_values;
-                scanner.scan(&mut walk, &mut part, listed_max, chunk_points, after_batch)?;
+                scanner.scan(&mut walk, &mut part, listed_max, tuning, accelerator, after_batch)?;
             }
         }
         Ok(part)

@@ -1,4 +1,5 @@
-//! Scans a task that has running sums, a `with`, or terms that may be fractions. Only the CPU runs such a task.
+//! Scans a task that has running sums, a `with`, or terms that may be fractions. An accelerator takes only some running sums
+//! (`accelerated`). The rest of this page is about the CPU.
 //!
 //! Each batch takes two steps. First, routines settle as many points as they can. Then exact arithmetic evaluates the
 //! rest: in order if a point needs the sums or the `with` of earlier points, and otherwise on all threads.
@@ -13,6 +14,8 @@
 //! A separate filter has a checksum at each point where it is settled, and the body adds another at each point that
 //! passes. The terms of a sum of fractions add none, since the sum itself is evidence for them.
 
+mod accelerated;
+
 use std::{
     ops::RangeInclusive,
     sync::{Mutex, PoisonError},
@@ -25,8 +28,9 @@ use job::expressions::{BlockEnd, CarriedValue, Refusal, RefusalKind, ScanTask, S
 use rayon::prelude::*;
 use rug::Rational;
 
+use self::accelerated::SumsAhead;
 use super::{
-    accelerator::BatchShape,
+    accelerator::{Accelerator, BatchShape},
     chunk::{ChunkScanner, PointCursor, first_points, points_in},
     enclosed_sums::{RowSums, SumStretch},
     history,
@@ -79,6 +83,13 @@ pub(super) struct OrderedScanner<'s> {
     /// The uncarried sums at the end of the previous block. Keeping them affects only the speed.
     kept_sums: Mutex<LazySums>,
     terms: TermRules,
+}
+
+/// What a scanner has learned about its task, or computed in advance. It affects only the speed.
+pub(super) struct OrderedTuning {
+    pub(super) chunk_points: u32,
+    /// `Some` if an accelerator takes the task.
+    pub(super) ahead: Option<SumsAhead>,
 }
 
 /// The state of a block's scan.
@@ -169,31 +180,25 @@ impl<'s> OrderedScanner<'s> {
     }
 
     /// Adds the remaining points of `walk` to `part`, which carries the values before them. Calls `after_batch` while
-    /// points are left. `chunk_points` affects only the speed.
-    pub(super) fn scan(
-        &self,
-        walk: &mut PointWalk<'_>,
+    /// points are left.
+    pub(super) fn scan<'w, A: Accelerator>(
+        &'w self,
+        walk: &mut PointWalk<'w>,
         part: &mut ScanPart,
         listed_max: usize,
-        chunk_points: &mut u32,
+        tuning: &mut OrderedTuning,
+        accelerator: &A,
         after_batch: &mut dyn FnMut(&PointWalk<'_>, &ScanPart),
-    ) -> Result<(), Cancelled> {
+    ) -> Result<(), A::Error> {
         let Some(mut state) = self.begin(walk, part, listed_max)? else { return Ok(()) };
         while state.part.end.is_none() && !self.task.sums_terms() {
             let Some(untested) = walk.row()?.map(PointRow::untested) else {
                 state.part.end = walk.end.take();
                 break;
             };
-            let began = Instant::now();
-            *chunk_points = (*chunk_points).max(FIRST_CHUNK_POINTS);
-            let chunks = rayon::current_num_threads() * CHUNKS_PER_THREAD;
-            let points = u64::from(*chunk_points) * chunks as u64;
-            let runs = walk
-                .take(BatchShape { run_length: *chunk_points, runs: CHUNK_RUNS_MAX * chunks, points }, &[])?;
-            let was_full = points_in(&runs) > points / 2;
-            self.batch(runs, untested, *chunk_points, &mut state)?;
-            if was_full && began.elapsed() < BATCH_TIME {
-                *chunk_points = (*chunk_points * 4).min(self.stage.chunk_points_max());
+            match &mut tuning.ahead {
+                Some(ahead) => self.add_points_on(walk, ahead, accelerator, &mut state)?,
+                None => self.add_points(walk, untested, &mut tuning.chunk_points, &mut state)?,
             }
             // A checkpoint cannot record that plain sums were refused, so none is written after that.
             let can_resume = walk.is_between_positions() && !state.are_plain_sums_refused;
@@ -203,6 +208,9 @@ impl<'s> OrderedScanner<'s> {
             }
         }
         if state.part.end.is_none() {
+            if let Some(ahead) = &mut tuning.ahead {
+                self.add_terms_on(walk.last_position(), ahead, accelerator, &mut state)?;
+            }
             self.store(walk.last_position(), &mut state)?;
         }
         *self.kept_sums.lock().unwrap_or_else(PoisonError::into_inner) = state.sums;
@@ -212,6 +220,28 @@ impl<'s> OrderedScanner<'s> {
                 message: Words::TooLarge.of([Words::ExponentHuge.into()]),
             };
             *part = ScanPart { end: Some(BlockEnd::Refused(Vec::new(), refusal)), ..ScanPart::default() };
+        }
+        Ok(())
+    }
+
+    /// Adds a batch of the next points of `walk` on the CPU.
+    fn add_points(
+        &self,
+        walk: &mut PointWalk<'_>,
+        untested: Untested,
+        chunk_points: &mut u32,
+        state: &mut OrderedState<'_>,
+    ) -> Result<(), Cancelled> {
+        let began = Instant::now();
+        *chunk_points = (*chunk_points).max(FIRST_CHUNK_POINTS);
+        let chunks = rayon::current_num_threads() * CHUNKS_PER_THREAD;
+        let points = u64::from(*chunk_points) * chunks as u64;
+        let runs =
+            walk.take(BatchShape { run_length: *chunk_points, runs: CHUNK_RUNS_MAX * chunks, points }, &[])?;
+        let was_full = points_in(&runs) > points / 2;
+        self.batch(runs, untested, *chunk_points, state)?;
+        if was_full && began.elapsed() < BATCH_TIME {
+            *chunk_points = (*chunk_points * 4).min(self.stage.chunk_points_max());
         }
         Ok(())
     }

@@ -19,8 +19,8 @@ use rug::Integer;
 use super::{
     accelerator::{Accelerator, BatchShape, PointRunReport},
     chunk::{ChunkScanner, points_in},
+    offload::{Offload, with_listed_hits},
     part::ScanPart,
-    split::SplitRuns,
     stage::rounded_outwards,
     tiers::RoutineTiers,
     walk::{PointRow, PointWalk},
@@ -29,7 +29,7 @@ use super::{
 use crate::{
     comparison::ComparedEvaluator,
     points::point::{PointSetup, Untested},
-    routine::{IntegerBounds, PointRun, PointTotals, RoutineSource},
+    routine::{BoundForm, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
 
 /// A batch on the CPU has this many chunks for each thread, so that the threads end together.
@@ -45,10 +45,6 @@ const CHUNK_POINTS_MAX: u32 = 1 << 18;
 const CHUNK_RUNS_MAX: usize = 1 << 10;
 /// Chunks grow while a batch takes less than this.
 const BATCH_TIME: Duration = Duration::from_millis(100);
-/// An accelerator gets the next routine once it defers more than one in this many runs.
-const DEFERRED_SHARE_MAX: usize = 8;
-/// To list the first hits of an accelerator's run, the CPU tries these multiples of the length that should hold them.
-const LISTING_MARGINS: [u64; 2] = [3, 32];
 
 /// The batch for points below an unsettled or refused guard, which only exact arithmetic evaluates.
 const DOUBTFUL_BATCH: BatchShape = BatchShape { run_length: 1 << 10, runs: 1 << 10, points: 1 << 10 };
@@ -108,15 +104,10 @@ impl ScanTuning {
     fn offer_rows(&mut self, scan: &Scan, accelerator: &impl Accelerator) {
         if self.wrapped.is_none()
             && self.ahead.is_empty()
-            && let Some(routine) = self.tiers.routines.get(self.accelerated)
+            && let Some(routine) = self.tiers.accelerated().get(self.accelerated)
         {
             self.wrapped = WrappedRows::of(scan).filter(|rows| accelerator.wrap_rows(routine, rows));
         }
-    }
-
-    /// Returns the points of an accelerator's run as runs within their rows.
-    fn rows_of(&self, run: &PointRun) -> Vec<PointRun> {
-        self.wrapped.as_ref().map_or_else(|| vec![run.clone()], |wrapped| wrapped.rows(run))
     }
 
     /// Sizes the chunks of the next batch by the time of the last.
@@ -189,7 +180,7 @@ impl<'s> BlockScanner<'s> {
             }
             self.prepare(row, tuning);
             tuning.offer_rows(self.scan, accelerator);
-            let shape = match tuning.tiers.routines.get(tuning.accelerated) {
+            let shape = match tuning.tiers.accelerated().get(tuning.accelerated) {
                 Some(routine) => accelerator.batch_shape(routine, self.estimated_points(&tuning.sides))?,
                 None => accelerator.allow_cpu().map(|()| None)?,
             };
@@ -225,7 +216,7 @@ impl<'s> BlockScanner<'s> {
         if sides != tuning.sides {
             tuning.tiers = if tuning.uses_routines { self.tiers(&sides) } else { RoutineTiers::default() };
             tuning.tiers.allow_forks();
-            tuning.accelerated = tuning.accelerated.min(tuning.tiers.routines.len().saturating_sub(1));
+            tuning.accelerated = tuning.accelerated.min(tuning.tiers.accelerated().len().saturating_sub(1));
             tuning.sides = sides;
         }
     }
@@ -268,6 +259,7 @@ impl<'s> BlockScanner<'s> {
             point_units: self.point_units,
             reads: &self.evaluator.tables().reads,
             packs_entries: false,
+            bound_form: BoundForm::Balls,
         };
         RoutineTiers::of(source, self.evaluator.subject())
     }
@@ -281,6 +273,10 @@ impl<'s> BlockScanner<'s> {
             listed_max,
             control: self.control,
         }
+    }
+
+    fn offload<'t>(&'t self, tuning: &'t ScanTuning, listed_max: usize) -> Offload<'t> {
+        Offload { chunks: self.chunk_scanner(tuning, listed_max), wrapped: tuning.wrapped.as_ref() }
     }
 
     fn batch_on_cpu(
@@ -318,7 +314,11 @@ impl<'s> BlockScanner<'s> {
         tuning: &ScanTuning,
     ) -> Result<Vec<PointRun>, Cancelled> {
         let Some(mut position) = walk.position().filter(|_| tuning.wrapped.is_some()) else {
-            return walk.take(shape, &tuning.sides);
+            let runs = walk.take(shape, &tuning.sides)?;
+            return Ok(match tuning.tiers.accelerated().first() {
+                Some(routine) => routine.in_stretches(runs),
+                None => runs,
+            });
         };
         let last = walk.last_position().min(position.saturating_add(shape.points.saturating_sub(1).into()));
         let mut runs = Vec::new();
@@ -370,45 +370,16 @@ impl<'s> BlockScanner<'s> {
             runs.extend_from_slice(&later_runs);
             ahead.push_back(AcceleratedBatch { shape, runs: later_runs, reports: Vec::new() });
         }
-        let mut reports = self.accelerate_and_compare(&runs, shape, tuning, accelerator)?;
+        let mut tier = tuning.accelerated;
+        let mut reports =
+            self.offload(tuning, 0).compared_reports(&runs, shape.runs, &mut tier, accelerator)?;
+        tuning.accelerated = tier;
         for batch in ahead.iter_mut().rev() {
             batch.reports = reports.split_off(reports.len() - batch.runs.len());
         }
         tuning.ahead = ahead;
         runs.truncate(own_runs);
         Ok(AcceleratedBatch { shape, runs, reports })
-    }
-
-    /// Returns the accelerator's reports. A random stretch of the points gets a run of its own in the same batch, and the
-    /// reference must agree with the report on it.
-    fn accelerate_and_compare<A: Accelerator>(
-        &self,
-        runs: &[PointRun],
-        shape: BatchShape,
-        tuning: &mut ScanTuning,
-        accelerator: &A,
-    ) -> Result<Vec<PointRunReport>, A::Error> {
-        let Some(subject) = self.evaluator.subject() else {
-            return self.accelerate(runs, tuning, accelerator);
-        };
-        let stretch = subject.draw_stretch(runs, shape.runs.saturating_sub(runs.len()));
-        let split = stretch.as_ref().map(|stretch| SplitRuns::new(runs, stretch, tuning.wrapped.as_ref()));
-        let reports = self.accelerate(split.as_ref().map_or(runs, |split| &split.runs), tuning, accelerator);
-        if let Some(run) = accelerator.contradicted_run() {
-            // The fault may be the CPU's.
-            subject.compare_many_of(|| scan_rows(self.chunk_scanner(tuning, 0), tuning.rows_of(&run)))?;
-        }
-        let reports = reports?;
-        let Some((stretch, split)) = stretch.zip(split) else { return Ok(reports) };
-        if let PointRunReport::Settled(totals) = &reports[split.stretch] {
-            let rows = tuning.rows_of(&split.runs[split.stretch]);
-            if let Some(difference) = subject.compare_totals(&stretch, &rows, totals) {
-                // If the CPU differs from the reference too, its difference is reported instead.
-                subject.compare_many_of(|| scan_rows(self.chunk_scanner(tuning, 0), rows))?;
-                return Err(subject.stop_for(difference).into());
-            }
-        }
-        Ok(split.joined(self.scan.goal, reports))
     }
 
     /// Runs the routines again on the part of `run` that belongs to the task, to compare them with the reference.
@@ -433,37 +404,6 @@ impl<'s> BlockScanner<'s> {
             }
         }
         Ok(())
-    }
-
-    /// Returns the accelerator's reports. If it defers many runs, it gets the next routine for those and all later runs.
-    fn accelerate<A: Accelerator>(
-        &self,
-        runs: &[PointRun],
-        tuning: &mut ScanTuning,
-        accelerator: &A,
-    ) -> Result<Vec<PointRunReport>, A::Error> {
-        let chunks = self.chunk_scanner(tuning, 0);
-        let on_cpu = |run: &PointRun| report_on_cpu(chunks, tuning.rows_of(run));
-        let routines = &tuning.tiers.routines;
-        let mut reports = accelerator.run(&routines[tuning.accelerated], runs, &on_cpu)?;
-        assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
-        let mut tier = tuning.accelerated;
-        while let Some(next) = routines.get(tier + 1).filter(|next| !next.has_balls()) {
-            let end = reports.iter().position(|report| *report == PointRunReport::Ends).unwrap_or(runs.len());
-            let deferred: Vec<usize> =
-                (0..end).filter(|index| reports[*index] == PointRunReport::Deferred).collect();
-            if deferred.len() * DEFERRED_SHARE_MAX <= end {
-                break;
-            }
-            let again: Vec<PointRun> = deferred.iter().map(|index| runs[*index].clone()).collect();
-            let wide_reports = accelerator.rerun(next, &again, &on_cpu)?;
-            for (index, report) in deferred.into_iter().zip(wide_reports) {
-                reports[index] = report;
-            }
-            tier += 1;
-        }
-        tuning.accelerated = tier;
-        Ok(reports)
     }
 
     /// Adds what an accelerator has settled. The CPU computes the other runs, and finds the hits that must be listed.
@@ -497,7 +437,7 @@ impl<'s> BlockScanner<'s> {
         listed_max: usize,
         tuning: &ScanTuning,
     ) -> Result<(), Cancelled> {
-        let chunks = self.chunk_scanner(tuning, listed_max.saturating_sub(part.listed.len()));
+        let offload = self.offload(tuning, listed_max.saturating_sub(part.listed.len()));
         let first_end = AtomicUsize::new(usize::MAX);
         let noted = |index, scanned: Result<ScanPart, Cancelled>| {
             scanned.inspect(|computed| {
@@ -510,19 +450,10 @@ impl<'s> BlockScanner<'s> {
             BatchPiece::Settled(totals) => Ok(ScanPart { totals, ..ScanPart::default() }),
             // An earlier piece has ended the scan.
             _ if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
-            BatchPiece::Open(runs) => noted(index, chunks.scan(runs)),
-            BatchPiece::Returned(run) => noted(index, scan_rows(chunks, tuning.rows_of(run))),
+            BatchPiece::Open(runs) => noted(index, offload.chunks.scan(runs)),
+            BatchPiece::Returned(run) => noted(index, offload.scan(run)),
             BatchPiece::Unlisted { run, totals, wanted } => {
-                let expected = u64::from(run.length).div_ceil(totals.hits) * wanted;
-                let lengths =
-                    LISTING_MARGINS.map(|margin| u32::try_from(margin * expected).unwrap_or(u32::MAX));
-                for length in lengths.into_iter().filter(|length| *length < run.length / 2) {
-                    let start = scan_rows(chunks, tuning.rows_of(&PointRun { length, ..run.clone() }))?;
-                    if start.listed.len() as u64 >= wanted && is_settled(&start) {
-                        return Ok(ScanPart { totals, listed: start.listed, ..ScanPart::default() });
-                    }
-                }
-                noted(index, scan_rows(chunks, tuning.rows_of(run)))
+                noted(index, with_listed_hits(run, totals, wanted, |run| offload.scan(run)))
             }
         };
         // An accelerator usually leaves too little to wake other threads for.
@@ -547,28 +478,8 @@ pub(super) fn report_progress(positions: &RangeInclusive<u128>, position: u128, 
     control.set_permille((done * 1000_u32 / all).to_u16().unwrap_or(1000));
 }
 
-fn is_settled(part: &ScanPart) -> bool {
-    part.end.is_none() && part.unsettled.is_none()
-}
-
-fn chunk_points_max(tiers: &RoutineTiers) -> u32 {
+pub(super) fn chunk_points_max(tiers: &RoutineTiers) -> u32 {
     tiers.sieved_points().map_or(CHUNK_POINTS_MAX, |points| *points.end())
-}
-
-/// Scans the rows of an accelerator's run, which may be longer than a chunk.
-fn scan_rows(chunks: ChunkScanner<'_>, rows: Vec<PointRun>) -> Result<ScanPart, Cancelled> {
-    let mut part = ScanPart::default();
-    for runs in in_chunks(rows, chunk_points_max(chunks.tiers).into()) {
-        if part.end.is_none() {
-            part.append(chunks.goal, chunks.scan(&runs)?, chunks.listed_max);
-        }
-    }
-    Ok(part)
-}
-
-fn report_on_cpu(chunks: ChunkScanner<'_>, rows: Vec<PointRun>) -> Result<PointRunReport, Cancelled> {
-    let part = scan_rows(chunks, rows)?;
-    Ok(if is_settled(&part) { PointRunReport::Settled(part.totals) } else { PointRunReport::Ends })
 }
 
 /// Regroups the points into chunks of `chunk_points`.

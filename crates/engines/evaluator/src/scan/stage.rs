@@ -14,7 +14,7 @@ use crate::{
     budget::work::EvalStop,
     comparison::ComparedEvaluator,
     points::point::{PointValue, Untested},
-    routine::{ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
+    routine::{BoundForm, ChecksumKind, IntegerBounds, PointRun, PointTotals, RoutineSource},
 };
 
 /// What the stages of one task have in common.
@@ -96,6 +96,7 @@ impl<'s> Stage<'s> {
                 point_units: self.rules.point_units,
                 reads: &self.evaluator.tables().reads,
                 packs_entries: self.evaluator.tables().task.needs_turns,
+                bound_form: BoundForm::Balls,
             };
             let tiers = RoutineTiers::of(source, self.evaluator.subject());
             *prepared = PreparedTiers { sides, tiers: Arc::new(tiers) };

@@ -14,7 +14,7 @@ use crate::{
     comparison::Subject,
     lanes::{LaneCode, LaneRequest, LaneResult},
     points::point::PointEvaluator,
-    routine::{Expectation, PointRun, Routine, RoutineSource},
+    routine::{BoundForm, Expectation, PointRun, Routine, RoutineSource},
 };
 
 /// A routine is skipped for good once the next, wider one settles more than one in this many points of a chunk.
@@ -25,8 +25,10 @@ const FRACTION_SHARE_MAX: u64 = 256;
 /// The routines for some bounds of the variables, the narrow one first.
 #[derive(Debug, Default)]
 pub(super) struct RoutineTiers {
-    /// The routines for an accelerator. They read no table. Empty if no routine can express the body.
+    /// The routines that read no table. Empty if no routine can express the body.
     pub(super) routines: Vec<Routine>,
+    /// The same without balls, if the scan has real bounds.
+    bounded: Vec<Routine>,
     /// The routines for the CPU. If none can express the body, these evaluate only the filter.
     lanes: Vec<LaneCode>,
     /// How many of the first `lanes` expect whole quotients.
@@ -49,7 +51,19 @@ impl RoutineTiers {
             RoutineSource { reads: &[], ..source }.routines()
         };
         let routines = routines.into_iter().map(|(_, routine)| routine).collect();
-        Self { routines, lanes, whole_tiers, first: AtomicUsize::new(0), subject }
+        let has_bounds = source.variables.len() == 1 && source.scan.without_real_bounds().is_some();
+        let bounded = if has_bounds {
+            RoutineSource { reads: &[], bound_form: BoundForm::Integers, ..source }.routines()
+        } else {
+            Vec::new()
+        };
+        let bounded = bounded.into_iter().map(|(_, routine)| routine).collect();
+        Self { routines, bounded, lanes, whole_tiers, first: AtomicUsize::new(0), subject }
+    }
+
+    /// Returns the routines for an accelerator.
+    pub(super) fn accelerated(&self) -> &[Routine] {
+        if self.bounded.is_empty() { &self.routines } else { &self.bounded }
     }
 
     /// See [`LaneCode::may_fork`].

@@ -221,6 +221,7 @@ impl RoutineSketch {
             checksum: ChecksumKind::Folded,
             inputs: 0,
             gate: None,
+            stretch_bounds: Vec::new(),
             yields_balls: false,
             loop_units_max: u64::MAX,
         };

@@ -11,12 +11,13 @@ use std::{
 use arithmetic::control::{Cancelled, Control};
 use evaluator::{
     routine::{PointRun, Routine},
-    scan::{Accelerator, BatchShape, PointRunReport, WrappedRows},
+    scan::{Accelerator, BatchShape, PointRunReport, SumsAccelerator, WrappedRows},
 };
 use wire::domain::Engine;
 
 use super::{
     cache::ScanKernel,
+    columns::ColumnPlaces,
     dispatch::{dispatch, mismatch},
     layout::RunForm,
     sizing::{DispatchMeasures, points_of},
@@ -31,8 +32,8 @@ const DEFERRED_POINTS_GRACE: u64 = 1 << 16;
 /// The GPU as the accelerator of one task.
 #[derive(Debug)]
 pub struct GpuAccelerator<'a> {
-    engine: &'a GpuEngine,
-    control: &'a Control,
+    pub(super) engine: &'a GpuEngine,
+    pub(super) control: &'a Control,
     settled: AtomicU64,
     deferred: AtomicU64,
     returned: AtomicU64,
@@ -94,6 +95,40 @@ impl<'a> GpuAccelerator<'a> {
         if is_enough { Ok(()) } else { Err(GpuError::NoKernel) }
     }
 
+    /// Like [`Self::check_share`], within a task.
+    pub(super) fn check_share_so_far(&self) -> Result<(), GpuError> {
+        if self.deferred_points() > DEFERRED_POINTS_GRACE { self.check_share() } else { Ok(()) }
+    }
+
+    /// Dispatches a batch, and returns its reports once the CPU has checked them.
+    pub(super) fn checked_reports(
+        &self,
+        kernel: &ScanKernel,
+        runs: &[PointRun],
+        columns: Option<ColumnPlaces<'_>>,
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, GpuError> {
+        self.control.check()?;
+        let size = kernel.sizing().size(runs);
+        let start = Stopwatch::start();
+        let dispatched = dispatch(&self.engine.device, kernel, runs, columns, size, Some(self.control))?;
+        let elapsed = start.elapsed();
+        let reports = dispatched.reports;
+        kernel.sizing().record(DispatchMeasures {
+            points: points_of(runs),
+            elapsed,
+            runs: runs.len(),
+            deferred_runs: reports.iter().filter(|report| **report == PointRunReport::Deferred).count(),
+            hits: reports.iter().map(hits).sum(),
+            costs: dispatched.costs,
+        });
+        self.returned.fetch_add(dispatched.costs.returned_pieces, Ordering::Relaxed);
+        let repeat =
+            || Ok(dispatch(&self.engine.device, kernel, runs, columns, size, Some(self.control))?.reports);
+        self.check(runs, &reports, elapsed, on_cpu, &repeat)?;
+        Ok(reports)
+    }
+
     /// Has the CPU repeat the run with the first counterexample, that with the first of rare hits, and random ones.
     /// `repeat` dispatches the batch again. A card that is right only then is faulty.
     fn check(
@@ -127,7 +162,7 @@ impl<'a> GpuAccelerator<'a> {
         self.engine.sampler.check(elapsed, end.unwrap_or(reports.len()), confirm)
     }
 
-    fn count(&self, runs: &[PointRun], reports: &[PointRunReport]) {
+    pub(super) fn count(&self, runs: &[PointRun], reports: &[PointRunReport]) {
         for (run, report) in runs.iter().zip(reports) {
             let counter = if *report == PointRunReport::Deferred { &self.deferred } else { &self.settled };
             counter.fetch_add(run.length.into(), Ordering::Relaxed);
@@ -150,9 +185,7 @@ impl Accelerator for GpuAccelerator<'_> {
 
     fn batch_shape(&self, routine: &Routine, points: u128) -> Result<Option<BatchShape>, GpuError> {
         self.control.check()?;
-        if self.deferred_points() > DEFERRED_POINTS_GRACE {
-            self.check_share()?;
-        }
+        self.check_share_so_far()?;
         // `None` would mix the engines in one ballot, so the worker's CPU gets the whole task instead.
         let kernel = self.kernel(routine)?;
         let shape = kernel.sizing().shape(points);
@@ -165,24 +198,8 @@ impl Accelerator for GpuAccelerator<'_> {
         runs: &[PointRun],
         on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
     ) -> Result<Vec<PointRunReport>, GpuError> {
-        self.control.check()?;
         let kernel = self.kernel(routine)?;
-        let size = kernel.sizing().size(runs);
-        let start = Stopwatch::start();
-        let dispatched = dispatch(&self.engine.device, &kernel, runs, size, Some(self.control))?;
-        let elapsed = start.elapsed();
-        let reports = dispatched.reports;
-        kernel.sizing().record(DispatchMeasures {
-            points: points_of(runs),
-            elapsed,
-            runs: runs.len(),
-            deferred_runs: reports.iter().filter(|report| **report == PointRunReport::Deferred).count(),
-            hits: reports.iter().map(hits).sum(),
-            costs: dispatched.costs,
-        });
-        self.returned.fetch_add(dispatched.costs.returned_pieces, Ordering::Relaxed);
-        let repeat = || Ok(dispatch(&self.engine.device, &kernel, runs, size, Some(self.control))?.reports);
-        self.check(runs, &reports, elapsed, on_cpu, &repeat)?;
+        let reports = self.checked_reports(&kernel, runs, None, on_cpu)?;
         self.count(runs, &reports);
         self.note_rows(runs);
         Ok(reports)
@@ -215,6 +232,10 @@ impl Accelerator for GpuAccelerator<'_> {
         Ok(())
     }
 
+    fn for_sums(&self) -> Option<&dyn SumsAccelerator<Error = GpuError>> {
+        Some(self)
+    }
+
     fn contradicted_run(&self) -> Option<PointRun> {
         self.contradicted.get().cloned()
     }
@@ -241,7 +262,7 @@ impl GpuEngine {
         let form = RunForm::of_rows(runs).unwrap_or_else(|| RunForm::usual(routine));
         let kernel = self.scan_kernel(routine, &form)?;
         let size = kernel.sizing().size(runs);
-        Ok(dispatch(&self.device, &kernel, runs, size, None)?.reports)
+        Ok(dispatch(&self.device, &kernel, runs, None, size, None)?.reports)
     }
 
     /// Like [`GpuEngine::run_routine`], with the kernel for long rows and the long pieces that it gets late in a task.
@@ -266,10 +287,10 @@ impl GpuEngine {
         let kernel = self.scan_kernel(routine, &RunForm::Long)?;
         let mut size = kernel.sizing().longest(runs);
         size.invocation_points = size.invocation_points.min(invocation_points);
-        Ok(dispatch(&self.device, &kernel, runs, size, None)?.reports)
+        Ok(dispatch(&self.device, &kernel, runs, None, size, None)?.reports)
     }
 
-    fn scan_kernel(&self, routine: &Routine, form: &RunForm) -> Result<Arc<ScanKernel>, GpuError> {
+    pub(super) fn scan_kernel(&self, routine: &Routine, form: &RunForm) -> Result<Arc<ScanKernel>, GpuError> {
         self.scan_kernels.kernel(&self.device, routine, form)?.ok_or(GpuError::NoKernel)
     }
 }

@@ -8,6 +8,7 @@ use std::{
 use evaluator::routine::Routine;
 
 use super::{
+    columns::CardColumns,
     generate::{LaneSchedule, ScanShader},
     layout::RunForm,
     primes::CardPrimes,
@@ -21,10 +22,13 @@ const ROUTINES_MAX: usize = 64;
 
 #[derive(Debug)]
 pub(super) struct ScanKernel {
+    pub(super) routine: Routine,
     pub(super) shader: ScanShader,
     pub(super) pipeline: wgpu::ComputePipeline,
     /// Only a queued kernel has them.
     pub(super) primes: Option<Arc<CardPrimes>>,
+    /// Only a kernel with columns has it.
+    pub(super) column_layout: Option<wgpu::BindGroupLayout>,
     sizing: Mutex<ScanSizing>,
 }
 
@@ -60,6 +64,7 @@ pub(crate) struct ScanKernels {
     states: Mutex<VecDeque<KnownKernel>>,
     compiling: Mutex<()>,
     primes: OnceLock<Arc<CardPrimes>>,
+    pub(super) columns: CardColumns,
 }
 
 impl ScanKernels {
@@ -91,10 +96,23 @@ impl ScanKernels {
         let primes = (shader.schedule() == LaneSchedule::Queued)
             .then(|| Arc::clone(self.primes.get_or_init(|| Arc::new(CardPrimes::new(device)))));
         let layout = primes.as_ref().map_or(device.layout(), |primes| &primes.layout);
+        let column_layout = shader
+            .layout
+            .columns
+            .map(|_| device.layout_with_columns(primes.is_some()).ok_or(GpuError::NoKernel));
+        let column_layout = column_layout.transpose()?;
+        let layout = column_layout.as_ref().unwrap_or(layout);
         let pipeline = device.compile_source(KERNEL_NAME, shader.source().to_owned(), Vec::new(), layout)?;
         let sizing =
             Mutex::new(ScanSizing::new(u32::try_from(shader.loops).unwrap_or(u32::MAX), shader.schedule()));
-        let kernel = Arc::new(ScanKernel { shader, pipeline, primes, sizing });
+        let kernel = Arc::new(ScanKernel {
+            routine: routine.clone(),
+            shader,
+            pipeline,
+            primes,
+            column_layout,
+            sizing,
+        });
         self.set_state(routine, form, KernelState::Compiled(Arc::clone(&kernel)));
         Ok(Some(kernel))
     }

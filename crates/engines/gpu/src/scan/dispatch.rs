@@ -18,6 +18,7 @@ use expression::Goal;
 use super::{
     budget::{StepBudget, WORKGROUP_STEPS_MAX},
     cache::{KERNEL_NAME, ScanKernel},
+    columns::ColumnPlaces,
     generate::LaneSchedule,
     layout::{CUT_SHORT, NO_STOP, PieceReport},
     sizing::{BatchCosts, DispatchSize},
@@ -78,6 +79,9 @@ struct OpenBatch<'a> {
     device: &'a Device,
     kernel: &'a ScanKernel,
     runs: &'a [PointRun],
+    columns: Option<ColumnPlaces<'a>>,
+    /// For each run, the limbs of the ends of its bounds.
+    bound_limbs: Vec<Vec<u32>>,
     size: DispatchSize,
     /// In the order of their points.
     waiting: VecDeque<RunPiece>,
@@ -103,10 +107,11 @@ pub(super) fn dispatch(
     device: &Device,
     kernel: &ScanKernel,
     runs: &[PointRun],
+    columns: Option<ColumnPlaces<'_>>,
     size: DispatchSize,
     task: Option<&Control>,
 ) -> Result<DispatchedRuns, GpuError> {
-    let mut batch = OpenBatch::new(device, kernel, runs, size);
+    let mut batch = OpenBatch::new(device, kernel, runs, columns, size);
     while !batch.waiting.is_empty() {
         batch.dispatch_next()?;
         if let Some(control) = task {
@@ -118,7 +123,13 @@ pub(super) fn dispatch(
 }
 
 impl<'a> OpenBatch<'a> {
-    fn new(device: &'a Device, kernel: &'a ScanKernel, runs: &'a [PointRun], size: DispatchSize) -> Self {
+    fn new(
+        device: &'a Device,
+        kernel: &'a ScanKernel,
+        runs: &'a [PointRun],
+        columns: Option<ColumnPlaces<'a>>,
+        size: DispatchSize,
+    ) -> Self {
         let mut reports = vec![PointRunReport::Deferred; runs.len()];
         let mut waiting = VecDeque::with_capacity(runs.len());
         for (index, run) in runs.iter().enumerate().filter(|(_, run)| kernel.shader.layout.holds(run)) {
@@ -142,6 +153,11 @@ impl<'a> OpenBatch<'a> {
             device,
             kernel,
             runs,
+            columns,
+            bound_limbs: runs
+                .iter()
+                .map(|run| kernel.shader.layout.bound_limbs(&kernel.routine, run))
+                .collect(),
             size,
             waiting,
             wanted_steps: size.wanted_steps,
@@ -171,8 +187,9 @@ impl<'a> OpenBatch<'a> {
         let output_bytes = 4 * (pieces.len() * layout.report_words()) as u64;
         let start = Stopwatch::start();
         let memory = self.kernel.primes.as_ref().map(|primes| (&primes.layout, &primes.buffer));
+        let columns = self.kernel.column_layout.as_ref().zip(self.columns.map(|places| places.buffer));
         let pending = self.device.launch_with(
-            DispatchSetup { blank: SENTINEL, memory },
+            DispatchSetup { blank: SENTINEL, memory, columns },
             &self.kernel.pipeline,
             KERNEL_NAME,
             &input,
@@ -255,6 +272,8 @@ impl<'a> OpenBatch<'a> {
             _ => shader.sieve.lines(&first, &first, 0)?,
         };
         shader.layout.write_piece(&first, input);
+        input.extend_from_slice(bytemuck::cast_slice(&self.bound_limbs[stretch[0].run]));
+        input.extend(self.columns.iter().flat_map(|places| places.of(&first)).flat_map(u32::to_le_bytes));
         input.extend_from_slice(bytemuck::cast_slice(lines.as_flattened()));
         Some(())
     }

@@ -10,6 +10,8 @@ use expression::Goal;
 use job::expressions::Coverage;
 use rug::{Integer, integer::Order};
 
+use super::columns::{ColumnAccess, ColumnUse};
+
 pub(super) const RUN_POINTS_MAX: u32 = 1 << 22;
 /// No piece has more points.
 const PIECE_POINTS_MAX: u32 = 1 << 20;
@@ -36,12 +38,19 @@ pub enum RunForm {
     Long,
     /// They go on over the ends of the rows of a box.
     Wrapped(WrappedRows),
+    /// They follow each other in one row, and their points have values in columns.
+    Summed(ColumnUse),
 }
 
 impl RunForm {
     /// Returns the form to assume before any run is known.
     pub(super) fn usual(routine: &Routine) -> Self {
         if routine.variables == 1 { Self::Long } else { Self::Short }
+    }
+
+    /// Returns whether a workgroup can sieve a piece.
+    pub(super) fn is_long(&self) -> bool {
+        matches!(self, Self::Long | Self::Summed(_))
     }
 
     /// Returns the form for a box with these rows if its runs should wrap. A sieve needs runs within a row.
@@ -68,6 +77,11 @@ impl RunForm {
 pub(super) struct ScanLayout {
     pub(super) goal: Goal,
     pub(super) variables: Vec<IntegerBounds>,
+    /// Those of both ends of each [`StretchBound`](evaluator::routine::StretchBound), whose limbs follow the variables.
+    pub(super) bound_ends: Vec<IntegerBounds>,
+    pub(super) columns: Option<ColumnUse>,
+    /// The number of columns. The place of the point in each follows the bounds.
+    column_count: usize,
     wrapped: Option<WrappedRows>,
     /// A sum of checksums wraps at the end of these.
     pub(super) checksum: IntegerBounds,
@@ -96,10 +110,16 @@ impl ScanLayout {
         if routine.variables == 0 || !routine.registers.iter().all(|bounds| widest.contains(bounds)) {
             return None;
         }
-        let zero = IntegerBounds::new(0, 0);
-        let term = || yielded(routine, &routine.code).map_or(zero.clone(), |term| hull(&term, &zero));
+        let term = || term_bounds(routine);
+        let columns = if let RunForm::Summed(columns) = form { Some(*columns) } else { None };
+        let column_count = match columns.map(|columns| columns.access) {
+            Some(ColumnAccess::Sums) => routine.inputs,
+            _ if routine.inputs > 0 => return None,
+            access => access.is_some().into(),
+        };
+        let ends = routine.stretch_bounds.iter().flat_map(|bound| bound.ends);
         let value = match routine.goal {
-            Goal::Holds | Goal::Find | Goal::Count => zero.clone(),
+            Goal::Holds | Goal::Find | Goal::Count => IntegerBounds::new(0, 0),
             Goal::Min | Goal::Max => term(),
             Goal::Sum => IntegerBounds::new(term().min * PIECE_POINTS_MAX, term().max * PIECE_POINTS_MAX),
             Goal::Product | Goal::Last => return None,
@@ -111,6 +131,9 @@ impl ScanLayout {
         Some(Self {
             goal: routine.goal,
             variables: routine.registers[..routine.variables].to_vec(),
+            bound_ends: ends.map(|end| routine.registers[end.0 as usize].clone()).collect(),
+            columns,
+            column_count,
             wrapped: if let RunForm::Wrapped(rows) = form { Some(rows.clone()) } else { None },
             checksum_limbs: limb_count(&checksum),
             checksum,
@@ -118,8 +141,23 @@ impl ScanLayout {
         })
     }
 
-    pub(super) fn point_limbs(&self) -> usize {
+    pub(super) fn variable_limbs(&self) -> usize {
         self.variables.iter().map(limb_count).sum()
+    }
+
+    /// Returns the index of the point's place in the first column, among the limbs of a point.
+    pub(super) fn column_limb(&self) -> usize {
+        self.variable_limbs() + self.bound_ends.iter().map(limb_count).sum::<usize>()
+    }
+
+    pub(super) fn point_limbs(&self) -> usize {
+        self.column_limb() + self.column_count
+    }
+
+    /// Returns the limbs of the ends of all bounds in a run.
+    pub(super) fn bound_limbs(&self, routine: &Routine, run: &PointRun) -> Vec<u32> {
+        let ends = routine.bound_ends(run).into_iter().flatten().zip(&self.bound_ends);
+        ends.flat_map(|(end, bounds)| limbs_of(&end, limb_count(bounds))).collect()
     }
 
     pub(super) fn report_words(&self) -> usize {
@@ -165,7 +203,7 @@ impl ScanLayout {
         }
     }
 
-    /// Appends the length and the first point of a piece.
+    /// Appends the length of a piece, and the variables at its first point.
     pub(super) fn write_piece(&self, piece: &PointRun, input: &mut Vec<u8>) {
         input.extend(piece.length.to_le_bytes());
         for (value, bounds) in piece.outer.iter().chain([&piece.first]).zip(&self.variables) {
@@ -194,6 +232,12 @@ impl ScanLayout {
             screen_gain: words[trailer + 1].cast_signed(),
         }
     }
+}
+
+/// Returns bounds that hold each term of a routine, and zero.
+pub(super) fn term_bounds(routine: &Routine) -> IntegerBounds {
+    let zero = IntegerBounds::new(0, 0);
+    yielded(routine, &routine.code).map_or(zero.clone(), |term| hull(&term, &zero))
 }
 
 /// Returns the bounds of the value that `code` yields.
@@ -227,6 +271,6 @@ pub(super) fn limbs_of(value: &Integer, count: usize) -> Vec<u32> {
     limbs
 }
 
-fn bits_of(limbs: usize) -> u32 {
+pub(super) fn bits_of(limbs: usize) -> u32 {
     u32::try_from(limbs).map_or(u32::MAX, |limbs| limbs * u32::BITS)
 }

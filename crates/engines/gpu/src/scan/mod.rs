@@ -23,6 +23,12 @@
 //! The first two need long runs, so a routine may have a kernel for each [`RunForm`]. In a box with short rows a run goes
 //! on over their ends, and the kernel derives each point from its offset.
 //!
+//! # Running sums and real bounds
+//!
+//! The same kernels serve a scan with running sums: that of the terms writes them into a column in the card's memory, and
+//! that of the points reads the sums from there (`summing.rs`). No kernel has a real number. The host encloses a
+//! [real bound](evaluator::routine::StretchBound) by two integers for each run, and sends them with the run's first point.
+//!
 //! # The bound on loops
 //!
 //! An invocation counts its turns, and defers its point once they exceed the bound of every kernel (`receipt.rs`).
@@ -39,6 +45,8 @@
 mod accelerator;
 mod budget;
 mod cache;
+mod columns;
+mod counts;
 mod dispatch;
 mod generate;
 mod history;
@@ -46,10 +54,12 @@ mod layout;
 mod primes;
 mod sieve;
 mod sizing;
+mod summing;
 mod task;
 
 pub use self::{
     accelerator::GpuAccelerator,
+    columns::{ColumnAccess, ColumnUse, prefix_source},
     generate::{LaneSchedule, ScanShader},
     layout::RunForm,
 };

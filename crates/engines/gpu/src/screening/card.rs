@@ -124,7 +124,7 @@ impl ScreenedCard {
         let word_bits = work.kernel.float_width().map_or(u32::BITS, FloatWidth::bits);
         let row_limbs = word_bits.div_ceil(u32::BITS) as usize * 2 * LANES;
         let pending = device.launch_with(
-            DispatchSetup { blank: 0, memory: None },
+            DispatchSetup { blank: 0, memory: None, columns: None },
             &pipeline,
             work.kernel.name(),
             &input.into_iter().flat_map(u32::to_le_bytes).collect::<Vec<_>>(),

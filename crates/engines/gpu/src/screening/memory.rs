@@ -160,7 +160,11 @@ impl CardTest for MemoryTest {
                         if is_struck { limbs_of(strike.mask)[0] } else { 0 },
                     ];
                     let input = input.map(u32::to_le_bytes);
-                    let setup = DispatchSetup { blank: 0, memory: Some((&card.memory_layout, buffer)) };
+                    let setup = DispatchSetup {
+                        blank: 0,
+                        memory: Some((&card.memory_layout, buffer)),
+                        columns: None,
+                    };
                     let pending = device.launch_with(
                         setup,
                         &pipeline,

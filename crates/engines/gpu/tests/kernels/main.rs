@@ -23,6 +23,7 @@ mod ranges;
 mod real_statements;
 mod resets;
 mod residues;
+mod running_sums;
 #[path = "../samples/mod.rs"]
 mod samples;
 mod scans;

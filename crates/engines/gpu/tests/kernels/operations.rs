@@ -85,6 +85,7 @@ fn routine(
         checksum: ChecksumKind::Folded,
         inputs: 0,
         gate: None,
+        stretch_bounds: Vec::new(),
         yields_balls: false,
         loop_units_max: 0,
     };

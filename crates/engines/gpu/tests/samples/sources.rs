@@ -1,7 +1,7 @@
 //! Generates the shaders of sample statements.
 
-use evaluator::scan;
-use gpu::{ScanShader, Variant};
+use evaluator::{routine::Routine, scan};
+use gpu::{ColumnAccess, ColumnUse, RunForm, ScanShader, Variant, prefix_source};
 
 use crate::random_statements::{random_task, whole_task};
 
@@ -27,7 +27,7 @@ pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
     let widest = |task: job::expressions::ScanTask| scan::routines(&task, task.first..=task.last).pop();
     let mut routines: Vec<_> = tasks.filter_map(widest).collect();
     routines[0].checksum = evaluator::routine::ChecksumKind::Mixed;
-    let mut sources = Vec::new();
+    let mut sources = summing_sources();
     for (index, routine) in routines.iter().enumerate() {
         for variant in Variant::ALL {
             let shader = ScanShader::generate(routine, variant);
@@ -39,6 +39,36 @@ pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
                 text: shader.source().to_owned(),
             }));
         }
+    }
+    sources
+}
+
+/// Returns the three shaders of a running sum. They also have a gate, counts of factors and a real bound.
+fn summing_sources() -> Vec<NamedSource> {
+    const LIMBS: usize = 2;
+    let routine = |statement| {
+        let task = whole_task(statement);
+        scan::accelerated_routines(&task, task.first..=task.last).remove(0)
+    };
+    let terms = routine("count(k in 2..=2^36 if is_prime(k): big_omega(k + 1) > ln(k))");
+    // The second variable stands for the sum.
+    let points = Routine { variables: 1, inputs: 1, ..routine("for n in 1..=10^6, s in -9..=9: s < n") };
+    let mut sources = Vec::new();
+    for variant in Variant::ALL {
+        let source = |routine, access| {
+            let form = RunForm::Summed(ColumnUse { access, limbs: LIMBS });
+            ScanShader::for_runs(routine, &form, variant).expect("a shader").source().to_owned()
+        };
+        let texts = [
+            ("terms", source(&terms, ColumnAccess::Terms)),
+            ("prefix", prefix_source(LIMBS, variant)),
+            ("points", source(&points, ColumnAccess::Sums)),
+        ];
+        sources.extend(texts.map(|(name, text)| NamedSource {
+            name: format!("{name} of a sum"),
+            variant,
+            text,
+        }));
     }
     sources
 }

@@ -51,7 +51,12 @@ pub enum Traced {
     /// The result of one of these three.
     Decision(bool),
     /// A comparison has ended. This many events have followed its left side, and the last of them is its right side.
-    Compared { right_events: usize },
+    Compared {
+        right_events: usize,
+        truth: bool,
+        /// The address of the steps of each side, which identifies it within its expression.
+        terms: [usize; 2],
+    },
     /// A function has given an integer.
     Call(Function, Integer),
     /// A loop has ended after this many points, filtered or not, or after this many steps.
@@ -275,17 +280,19 @@ impl<'c> Evaluation<'c> {
     }
 
     fn compare(&mut self, operator: Comparison, left: &[PostfixStep], right: &[PostfixStep]) -> Result<bool> {
+        let terms = [left, right].map(|steps| steps.as_ptr().addr());
         let left = self.side(left)?;
         let left_end = self.trace.events.len();
         let right = self.side(right)?;
         let right_events = self.trace.events.len() - left_end;
-        self.record(|| Traced::Compared { right_events });
-        match (left.order(&right), operator) {
-            (Ok(order), _) => Ok(operator.accepts(order)),
-            (Err(_), Comparison::Equal) if left.differs_from(&right) => Ok(false),
-            (Err(_), Comparison::NotEqual) if left.differs_from(&right) => Ok(true),
-            (Err(stop), _) => Err(stop),
-        }
+        let truth = match (left.order(&right), operator) {
+            (Ok(order), _) => operator.accepts(order),
+            (Err(_), Comparison::Equal) if left.differs_from(&right) => false,
+            (Err(_), Comparison::NotEqual) if left.differs_from(&right) => true,
+            (Err(stop), _) => return Err(stop),
+        };
+        self.record(|| Traced::Compared { right_events, truth, terms });
+        Ok(truth)
     }
 
     fn is_prime(&mut self, number: &[PostfixStep]) -> Result<bool> {

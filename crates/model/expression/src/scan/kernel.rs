@@ -76,12 +76,20 @@ impl Scan {
     /// Returns the first reason why a GPU cannot.
     #[must_use]
     pub fn kernel_obstacle(&self) -> Option<KernelObstacle> {
+        if let Some(integers) = self.without_real_bounds().filter(|_| self.header.variables.len() == 1) {
+            return integers.kernel_obstacle();
+        }
+        let mut sums =
+            self.running.iter().filter(|_| self.has_kernel_sums()).flat_map(|running| &running.sums);
+        if let Some(obstacle) = sums.find_map(|sum| sum.terms.kernel_obstacle()) {
+            return Some(obstacle);
+        }
         let has_range = |values: &Values| matches!(values, Values::Range { .. } | Values::Open { .. });
         let constants = SlotSets::of_constants(&self.constants, &fold_constants(&self.constants));
         let takes_fractions = self.dialect.has_feature(Feature::KERNEL_FRACTIONS) && !self.has_real_terms();
         Some(if self.header.recurrence.is_some() {
             KernelObstacle::Recurrence
-        } else if self.running.is_some() {
+        } else if self.running.is_some() && !self.has_kernel_sums() {
             KernelObstacle::RunningSums
         } else if matches!(self.goal, Goal::Product | Goal::Last) {
             KernelObstacle::Unsupported(self.goal.name())

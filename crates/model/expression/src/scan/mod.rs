@@ -9,6 +9,7 @@ mod gate;
 mod integral;
 mod invariants;
 mod kernel;
+mod real_bounds;
 mod real_terms;
 mod running_sums;
 pub(crate) mod scopes;

@@ -66,7 +66,7 @@ impl Scan {
 }
 
 /// `constants` has the set of each leading `let`.
-fn has_real_step(parts: Vec<&Expression>, constants: &[NumberSet]) -> bool {
+pub(super) fn has_real_step(parts: Vec<&Expression>, constants: &[NumberSet]) -> bool {
     let expressions = with_inner(parts);
     let forms = expressions.iter().flat_map(|expression| expression.forms());
     let dividends: std::collections::BTreeSet<_> = forms

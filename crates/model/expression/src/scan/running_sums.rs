@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use super::{
-    Goal, Scan,
+    Goal, Passes, Scan,
     integral::{NumberSet, SlotSets},
     literal,
     scopes::body_scope,
@@ -78,6 +78,14 @@ impl Scan {
         }
         let last = self.header.variables.len() - 1;
         [last, 0].into_iter().find_map(|variable| self.rewritten(variable)).unwrap_or(self)
+    }
+
+    /// Returns whether it has running sums of the kind that a card adds up: carried sums of integers, of its only variable.
+    #[must_use]
+    pub fn has_kernel_sums(&self) -> bool {
+        self.dialect.has_feature(Feature::KERNEL_SUMS)
+            && self.header.variables.len() == 1
+            && self.passes() == Passes::RunningSums
     }
 
     /// Returns the scan whose outcomes carry no running sum.

@@ -193,10 +193,9 @@ fn a_search_has_a_kernel_or_says_why_not() {
         ("first(n in 1..: is_power(omega(n) + iroot(n, 3), 5) == ((2^n + fib(n)) % n^2 == 1))", None),
         ("for p in 1..10^6 if is_prime(p), k in 1..9: all(d in digits(p * k): d != kronecker(k, p))", None),
         ("find n in 1..10^6 with s = 0 then s + n: s == 9", Some("its `with` takes the points in order")),
-        (
-            "for n in 1..10^6: sum(k in 1..=n: moebius(k)) < n",
-            Some("its running sums take the points in order"),
-        ),
+        ("for n in 1..10^6: abs(sum(k in 1..=n: moebius(k))) < sqrt(n)", None),
+        ("for n in 1..10^6: sum(k in 1..=n: 1/k) < 15", Some("its running sums take the points in order")),
+        ("for n in 1..10^6: sum(k in 1..=n: prime(k)) > n", Some("no kernel computes `prime`")),
         ("sum(n in 1..10^9: 1/n)", Some("its terms may be no integers")),
         (
             "for n in 1..10^6, d in divisors(n): d > 0",
@@ -206,9 +205,11 @@ fn a_search_has_a_kernel_or_says_why_not() {
         ("for n in 1..10^6: (n! + 1) % (n + 1) > 0", Some("no kernel computes `factorial`")),
         ("for n in 1..10^6: 2^fib(n) % 7 > 0", Some("no kernel computes `fib`")),
         ("let x = 5/2: for n in 1..10^6: n > x + 0.5", None),
-        ("for n in 1..10^6: n^0.5 > 0", Some("it has a number that is no integer")),
-        ("let x = 5/2: for n in 1..10^6: n^x > 0", Some("a value that it names may be no integer")),
-        ("for n in 1..10^6: n > pi", Some("no kernel computes `pi`")),
+        ("let c = exp(euler_gamma): for n in 9..10^6: 1 < sigma(n)/n < c*ln(ln(n))", None),
+        ("for n in 1..10^6: (n % 7)^0.5 > 0", Some("it has a number that is no integer")),
+        ("let x = 5/2: for n in 1..10^6: sigma(n)^x > 0", Some("a value that it names may be no integer")),
+        ("for n in 1..10^6: pi*n > sqrt(n)", Some("no kernel computes `pi`")),
+        ("for n in 1..10^6, k in 1..9: n > pi*k", Some("no kernel computes `pi`")),
         (&format!("for n in 1..10^6: {powers} > 0"), Some("it is too long for a kernel")),
     ] {
         let scan = expression::sharing_of(text).expect("a statement").scans.remove(0).scan;

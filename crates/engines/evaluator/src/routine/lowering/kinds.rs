@@ -120,7 +120,8 @@ impl Lowering<'_> {
             (PostfixStep::Call(function), _) => function.is_irrational() || !words::has_function(*function),
             (PostfixStep::Binary(BinaryOperator::Power), [base, exponent]) if base.bits() > 1 => {
                 let may_be_long = exponent.magnitude() * base.bits() >= RegisterWidth::I256.bits();
-                let may_need_ball = self.sides.has_reals() && (may_be_long || exponent.min < 0);
+                let has_balls = self.sides.has_reals() || self.real_bounds.is_open;
+                let may_need_ball = has_balls && (may_be_long || exponent.min < 0);
                 (exponent.min < 0 && exponent.max <= 0) || (may_need_ball && self.expects(Expectation::Long))
             }
             _ => false,

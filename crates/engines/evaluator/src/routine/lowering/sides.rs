@@ -21,6 +21,9 @@ impl Lowering<'_> {
         left: &[PostfixStep],
         right: &[PostfixStep],
     ) -> Option<Bounded> {
+        if let Some(side) = self.real_bounds.of_scan.side_of(left, right) {
+            return self.bounded_comparison(operator, [left, right], side);
+        }
         let left = self.side(left)?;
         let right = self.side(right)?;
         if let SideRule::Reals { precise, .. } = self.sides
@@ -36,7 +39,7 @@ impl Lowering<'_> {
         self.compare(operator, left, right)
     }
 
-    fn side(&mut self, steps: &[PostfixStep]) -> Option<Number> {
+    pub(super) fn side(&mut self, steps: &[PostfixStep]) -> Option<Number> {
         let side = match self.number(steps)? {
             // With a varying divisor the side is rarely an integer, and a fraction costs hardly more.
             Number::Quotient(dividend, divisor) if !self.is_in_loop && divisor.as_constant().is_none() => {

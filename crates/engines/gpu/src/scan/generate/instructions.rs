@@ -104,6 +104,7 @@ pub(super) fn point_function(
         postpones: false,
     };
     translator.read_point();
+    translator.read_inputs()?;
     translator.block(&routine.code, 0)?;
     translator.write_checksum();
     translator.writer.statement("return totals;");
@@ -144,7 +145,12 @@ pub(super) fn merged_function(layout: &ScanLayout) -> String {
     writer.finish("merged(left: PointTotals, right: PointTotals) -> PointTotals")
 }
 
-fn read_array(writer: &mut ShaderWriter, array: &str, start: usize, bounds: &IntegerBounds) -> ShaderInteger {
+pub(super) fn read_array(
+    writer: &mut ShaderWriter,
+    array: &str,
+    start: usize,
+    bounds: &IntegerBounds,
+) -> ShaderInteger {
     let indices = start..start + limb_count(bounds);
     let limbs = indices.map(|index| writer.define(&format!("{array}[{index}]"), u32::MAX)).collect();
     ShaderInteger::new(limbs, bounds.clone())
@@ -185,7 +191,7 @@ impl RoutineTranslator<'_> {
     fn read_point(&mut self) {
         let writer = &mut self.writer;
         let mut carry = ShaderInteger::of_limb(writer.define("offset", RUN_POINTS_MAX));
-        let mut end = self.layout.point_limbs();
+        let mut end = self.layout.variable_limbs();
         let mut sides = self.layout.wrapped_sides().iter().rev();
         for (index, bounds) in self.layout.variables.iter().enumerate().rev() {
             end -= limb_count(bounds);
@@ -205,6 +211,22 @@ impl RoutineTranslator<'_> {
             };
             self.registers[index] = RegisterState::Value(writer.assume(&moved, bounds));
         }
+    }
+
+    /// Reads the ends of the bounds, and the running sums.
+    fn read_inputs(&mut self) -> Option<()> {
+        let mut start = self.layout.variable_limbs();
+        let ends = self.routine.stretch_bounds.iter().flat_map(|bound| bound.ends);
+        for (end, bounds) in ends.zip(&self.layout.bound_ends) {
+            self.registers[end.0 as usize] =
+                RegisterState::Value(read_array(&mut self.writer, "first", start, bounds));
+            start += limb_count(bounds);
+        }
+        for sum in 0..self.routine.inputs {
+            self.registers[self.routine.variables + sum] =
+                RegisterState::Value(self.writer.running_sum(self.layout, sum)?);
+        }
+        Some(())
     }
 
     fn block(&mut self, code: &[Instruction], depth: usize) -> Option<()> {
@@ -227,6 +249,11 @@ impl RoutineTranslator<'_> {
                     (Operation::IsPrime, [argument]) => self.primality(argument, site, PrimeReach::Word),
                     (Operation::Wide(WideOperation::IsPrime), [argument]) => {
                         self.primality(argument, site, PrimeReach::Wide)
+                    }
+                    (Operation::Call(function), [n])
+                        if let Some(site) = site.filter(|site| self.sieve.lines[site.line].only_counts) =>
+                    {
+                        self.writer.counting_call(*function, n, bounds, site)?
                     }
                     _ => compute(&mut self.writer, *operation, &operands, bounds, site)?,
                 };

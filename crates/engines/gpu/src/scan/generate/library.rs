@@ -25,6 +25,7 @@ const REFILLED: &str = include_str!("../../../../../../shaders/scan/refilled.wgs
 const QUEUED: &str = concat!(
     include_str!("../../../../../../shaders/scan/queue.wgsl"),
     include_str!("../../../../../../shaders/scan/sieve.wgsl"),
+    include_str!("../../../../../../shaders/scan/counts.wgsl"),
     include_str!("../../../../../../shaders/scan/queued.wgsl"),
 );
 const ENTRY_POINT: &str = "main";

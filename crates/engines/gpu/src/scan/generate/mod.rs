@@ -7,11 +7,15 @@
 //! | `integers` | exact sums, products and comparisons, on as few limbs as the bounds allow |
 //! | `division`, `functions`, `modular`, `primes`, `roots` | the other operations, in line or as a call of the narrowest routine that fits |
 //! | `wide` | the operations of a wide routine, and the functions for each number of limbs |
+//! | `counts` | the functions that need only the counts of prime factors |
+//! | `columns` | the terms and the values of running sums |
 //! | `instructions` | the routine, its checksum and its goal |
 //! | `schedule` | the calls that sieve a piece |
 //! | `steps` | the count of operations in each loop and long branch |
 //! | `library` | the whole shader, with only the functions that it calls |
 
+mod columns;
+mod counts;
 mod division;
 mod functions;
 mod history;
@@ -69,7 +73,8 @@ impl ScanShader {
     pub fn for_runs(routine: &Routine, form: &RunForm, variant: Variant) -> Option<Self> {
         let draft = ShaderDraft { routine, layout: ScanLayout::of(routine, form)?, variant };
         let strided = draft.shader(LaneSchedule::Strided, SievePlan::default())?;
-        let sieve = if *form == RunForm::Long { SievePlan::of(routine) } else { SievePlan::default() };
+        let sieve =
+            if form.is_long() { SievePlan::of(routine).with_counts(routine) } else { SievePlan::default() };
         let better =
             if sieve.lines.is_empty() && strided.loops == 1 && schedule::has_uneven_loop(&routine.code) {
                 draft.shader(LaneSchedule::Refilled, sieve)
@@ -99,6 +104,7 @@ impl ShaderDraft<'_> {
         let evaluate = code(if is_refilled { PointFunction::Slice } else { PointFunction::Whole })?;
         let mut functions =
             vec![evaluate.text, instructions::merged_function(layout), wide::functions(routine, &sieve)];
+        functions.push(columns::functions(layout));
         if schedule == LaneSchedule::Queued {
             // Lists of factors leave room for so few points that gathering them does not pay.
             let screen =

@@ -37,8 +37,14 @@ pub(super) fn sieve_function(sieve: &SievePlan) -> String {
     let mut closing = Vec::new();
     for (number, line) in sieve.lines.iter().enumerate() {
         let lists_factors = line.kind == LineKind::Factors;
-        opening.push(format!("open_line(piece, {number}u, {lists_factors}, local);"));
-        sieving.push(format!("sieve_line({number}u, {lists_factors}, {}, local);", line.has_short_stride()));
+        if line.only_counts {
+            opening.push(format!("open_counts(piece, {number}u, local);"));
+            sieving.push(format!("count_factors({number}u, local);"));
+        } else {
+            opening.push(format!("open_line(piece, {number}u, {lists_factors}, local);"));
+            sieving
+                .push(format!("sieve_line({number}u, {lists_factors}, {}, local);", line.has_short_stride()));
+        }
         closing.push(format!("has_true_primes = close_line({number}u) && has_true_primes;"));
         if line.kind == LineKind::Tested {
             closing.extend(
