@@ -91,6 +91,7 @@ pub(super) async fn deliver(
     delivery: Delivery,
 ) -> Result<JobEnd, CommandError> {
     ensure_computable(&job.spec)?;
+    let job = CheckedJob { plan: job.plan.with_card_trial(checker::card_limit), ..job };
     if !awaiting.is_detached && (delivery == Delivery::Folder || arguments.out.is_some()) {
         let dir = arguments.out.clone().unwrap_or_else(|| default_dir(&job.spec.name));
         results_folder::check(&dir)?;

@@ -21,7 +21,7 @@ use crate::{
 pub use arithmetic::control::{Cancelled, Control};
 pub use compute::{
     audit::{AuditFault, RangeSpots, Spot, spots},
-    engine::comparison,
+    engine::{card_limit, comparison},
 };
 
 /// Returns how many of these tasks can run at once: one for each thread, as far as the memory allows.

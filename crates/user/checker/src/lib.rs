@@ -9,3 +9,5 @@ pub mod memory;
 mod recheck;
 mod sample;
 pub mod verification;
+
+pub use worker::alone::spot_check::card_limit;

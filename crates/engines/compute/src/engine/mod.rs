@@ -19,7 +19,10 @@ pub use crate::kinds::{
     EXPRESSION_BYTES, EngineError, resume_scan, run_reports, run_scan, with_scan_checkpoints,
 };
 pub use arithmetic::cpu::cpu_name;
-pub use evaluator::{comparison, scan::ScanCache};
+pub use evaluator::{
+    comparison,
+    scan::{ScanCache, card_limit},
+};
 
 /// Computes a task on the caller's rayon pool.
 ///

@@ -2,6 +2,7 @@
 //! [`Accelerator`]. Exact arithmetic evaluates the rest, and every counterexample.
 
 mod accelerator;
+mod card_trial;
 mod chunk;
 mod enclosed_sums;
 mod history;
@@ -29,6 +30,7 @@ use job::expressions::{BlockEnd, CarriedValue, ComparedPlace, Difference, ScanTa
 
 pub use self::{
     accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
+    card_trial::{KERNEL_TURNS_MAX, SIEVED_FACTOR_BITS, card_limit, is_beyond_cards},
     history::answer_range,
     summed::{BatchSum, SummedBatch, SummedOnCpu, SummedReports, SumsAccelerator},
     wrapped::WrappedRows,

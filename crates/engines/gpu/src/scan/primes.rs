@@ -4,13 +4,18 @@
 
 use std::sync::LazyLock;
 
+use evaluator::scan::{KERNEL_TURNS_MAX, SIEVED_FACTOR_BITS};
+
 use crate::{
     device::{Device, DeviceDrill},
+    receipt::WORK_TURNS_MAX,
     watch::DriverCall,
 };
 
 /// Every prime of the table has at most this many bits.
 pub(super) const PRIME_BITS_MAX: u32 = 22;
+// The forecast of `coordinator check` has these limits too.
+const _: () = assert!(2 * PRIME_BITS_MAX == SIEVED_FACTOR_BITS && WORK_TURNS_MAX == KERNEL_TURNS_MAX);
 const PRIMES_SUM: u64 = 596_946_687_122;
 
 pub(super) static PRIMES: LazyLock<PrimeTable> = LazyLock::new(PrimeTable::new);

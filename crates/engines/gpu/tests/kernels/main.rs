@@ -16,6 +16,7 @@ mod long_integers;
 mod operations;
 mod positions;
 mod products;
+mod promises;
 #[path = "../../../evaluator/tests/evaluator/random_statements.rs"]
 mod random_statements;
 mod ranges;

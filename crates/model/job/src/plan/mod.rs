@@ -19,6 +19,7 @@ use wire::{
 
 use crate::{
     answers::Version,
+    expressions::{CardTrial, ExpressionPlan},
     failure::FailedItem,
     file::JobFileErrors,
     kinds::{
@@ -51,6 +52,7 @@ pub struct Plan {
     stages: Vec<PlannedStage>,
     value_form: ValueForm,
     answer_version: Version,
+    card_trial: Option<CardTrial>,
 }
 
 impl Plan {
@@ -130,7 +132,7 @@ impl Plan {
 
     fn of(work: &Work, tasks: Arc<dyn TaskList>, answer_version: Version) -> Self {
         let value_form = work.kind().value_form();
-        Self { tasks, growth_rule: None, stages: Vec::new(), value_form, answer_version }
+        Self { tasks, growth_rule: None, stages: Vec::new(), value_form, answer_version, card_trial: None }
     }
 
     #[must_use]
@@ -287,6 +289,18 @@ impl Plan {
     #[must_use]
     pub fn kernel_obstacle(&self) -> Option<String> {
         self.tasks.kernel_obstacle()
+    }
+
+    /// Returns the plan that finds its [`Plan::tried_obstacle`] by `trial`.
+    #[must_use]
+    pub fn with_card_trial(self, trial: CardTrial) -> Self {
+        Self { card_trial: Some(trial), ..self }
+    }
+
+    /// Like [`Plan::kernel_obstacle`], if the numbers of the job's statements keep them all from a card.
+    #[must_use]
+    pub fn tried_obstacle(&self) -> Option<String> {
+        self.task_list::<ExpressionPlan>()?.tried_obstacle(self.card_trial?)
     }
 
     /// Describes the whole job for display.

@@ -9,7 +9,7 @@ use job::{
 fn forecasts(lines: &[&str], count: usize) -> (Vec<StatementForecast>, u64) {
     let text = format!("name = 'forecast'\nkind = 'expressions'\n[expressions]\ncheck = {lines:?}\n");
     let plan = Plan::new(&JobSpec::parse(&text).expect("a valid job"), None).expect("valid lines");
-    plan.task_list::<ExpressionPlan>().expect("a job of expressions").forecasts(count)
+    plan.task_list::<ExpressionPlan>().expect("a job of expressions").forecasts(count, |_, _| None)
 }
 
 fn forecast(line: &str) -> StatementForecast {

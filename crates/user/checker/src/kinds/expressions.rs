@@ -10,7 +10,7 @@ use job::{
 };
 use serde_json::json;
 use wire::thousands::counted;
-use worker::alone::spot_check::comparison::uncompared_points;
+use worker::alone::spot_check::{card_limit, comparison::uncompared_points};
 
 use super::traits::{JobForecast, JobSize, JobWarning, LocalChecks, Statements};
 
@@ -19,7 +19,8 @@ const STATEMENTS_SHOWN_MAX: usize = 10;
 
 impl LocalChecks for Expressions {
     fn forecast(&self, plan: &Plan) -> Option<JobForecast> {
-        let (statements, others) = plan.task_list::<ExpressionPlan>()?.forecasts(STATEMENTS_SHOWN_MAX);
+        let (statements, others) =
+            plan.task_list::<ExpressionPlan>()?.forecasts(STATEMENTS_SHOWN_MAX, card_limit);
         let mut text = String::new();
         // Writing to a string cannot fail.
         for StatementForecast { expression, statement, notes, .. } in &statements {

@@ -170,6 +170,7 @@ impl CardWork {
             // Beside a card that has voted, only a card that could have is worth a word.
             cause if cause >= IdleCardCause::NoKernel && self.ballots > 0 => return None,
             _ if !job.plan.has_kernel() => IdleCardCause::NoKernel,
+            _ if self.ballots == 0 && job.plan.tried_obstacle().is_some() => IdleCardCause::NoKernel,
             cause => cause,
         };
         Some(IdleCardReport { cause, name: job.name_of(worker), worker: worker.to_string() })
@@ -232,7 +233,9 @@ fn reason(idle: &IdleCardReport, plan: &Plan, is_of_all_tasks: bool) -> String {
         format!("the tasks that {name} got are too small for one")
     };
     match idle.cause {
-        IdleCardCause::NoKernel => plan.kernel_obstacle().unwrap_or(too_small),
+        IdleCardCause::NoKernel => {
+            plan.tried_obstacle().or_else(|| plan.kernel_obstacle()).unwrap_or(too_small)
+        }
         IdleCardCause::TooSmall => too_small,
         IdleCardCause::SwitchedOff => "`--no-gpu` forbids that".to_owned(),
         IdleCardCause::NoProcess => {

@@ -12,6 +12,30 @@ use crate::file::quoted;
 
 /// A result looks among so many statements for one without a kernel.
 const OBSTACLE_STATEMENTS_MAX: usize = 64;
+/// The same with a trial of each, which takes longer.
+const TRIED_STATEMENTS_MAX: usize = 10;
+/// A search without an end is tried at this many positions.
+const OPEN_POSITIONS: u128 = 1 << 24;
+
+/// Tries the first positions of a scan that has a kernel. Only the evaluator can, so its caller passes this function in.
+pub type CardTrial = fn(&Scan, u128) -> Option<CardLimit>;
+
+/// What keeps points of a scan from a card, although the scan has a kernel.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CardLimit {
+    pub extent: CardExtent,
+    /// The words that follow `since`.
+    pub cause: String,
+}
+
+/// How much of a scan a card computes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CardExtent {
+    Nothing,
+    /// Too little for a promise.
+    Part,
+    Most,
+}
 
 /// How the workers will compute one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -29,12 +53,15 @@ pub struct StatementForecast {
     /// The first reason in `notes` why it is not run on a GPU.
     #[serde(skip)]
     gpu_obstacle: Option<String>,
+    /// Whether that reason comes from a [`CardTrial`].
+    #[serde(skip)]
+    is_tried: bool,
 }
 
 impl ExpressionPlan {
     /// Returns the forecasts for the first `count` statements, and the number of the others.
     #[must_use]
-    pub fn forecasts(&self, count: usize) -> (Vec<StatementForecast>, u64) {
+    pub fn forecasts(&self, count: usize, trial: CardTrial) -> (Vec<StatementForecast>, u64) {
         let split = &self.split;
         let lines = split.units.iter().flat_map(|unit| {
             let texts = split.written(unit).zip(split.completed(unit));
@@ -43,7 +70,7 @@ impl ExpressionPlan {
         let first: Vec<_> = lines
             .take(count)
             .map(|(unit, number, (written, completed))| {
-                forecast(unit, number, written, &completed.statement, split.is_measured(number - 1))
+                forecast(unit, number, written, &completed.statement, split.is_measured(number - 1), trial)
             })
             .collect();
         let all = split.units.last().map_or(0, |last| last.first_expression + last.expressions());
@@ -51,28 +78,76 @@ impl ExpressionPlan {
         (first, others)
     }
 
+    /// Names the first statement that `trial` keeps from a card, with the reason. Returns `None` if a card may compute any
+    /// statement of the job.
+    #[must_use]
+    pub fn tried_obstacle(&self, trial: CardTrial) -> Option<String> {
+        let (first, others) = self.forecasts(TRIED_STATEMENTS_MAX, trial);
+        let has_card = others > 0 || first.iter().any(|forecast| forecast.gpu);
+        first
+            .iter()
+            .filter(|forecast| forecast.is_tried && !has_card)
+            .find_map(|forecast| forecast.obstacle_among(first.len()))
+    }
+
     /// Names the first statement that has no kernel, with the reason.
     pub(super) fn first_kernel_obstacle(&self) -> Option<String> {
-        let (first, others) = self.forecasts(OBSTACLE_STATEMENTS_MAX);
-        let named = first.iter().find_map(|forecast| {
-            let obstacle = forecast.gpu_obstacle.as_ref()?;
-            Some(match first.len() {
-                1 => format!("the statement has no kernel: {obstacle}"),
-                _ => format!("expression {} has no kernel: {obstacle}", forecast.expression),
-            })
-        });
+        let (first, others) = self.forecasts(OBSTACLE_STATEMENTS_MAX, |_, _| None);
+        let named = first.iter().find_map(|forecast| forecast.obstacle_among(first.len()));
         named
             .or_else(|| (others > 0).then(|| "its tasks are too small for one, or have no kernel".to_owned()))
     }
 }
 
-/// `completed` is the statement with the definitions that it uses. `is_measured` says whether it is a long scan.
+impl StatementForecast {
+    /// Says why this statement, one of so many, is not run on a GPU.
+    fn obstacle_among(&self, statements: usize) -> Option<String> {
+        let obstacle = self.gpu_obstacle.as_ref()?;
+        Some(match statements {
+            1 => format!("the statement has no kernel: {obstacle}"),
+            _ => format!("expression {} has no kernel: {obstacle}", self.expression),
+        })
+    }
+
+    /// Records whether a card computes one of the statement's scans, and returns that in words.
+    fn add_card(&mut self, expected: &ExpectedScan, trial: CardTrial) -> String {
+        const PROMISE: &str = "run on a GPU, where a worker has one";
+        let obstacle = expected.scan.kernel_obstacle();
+        let limit = match obstacle {
+            Some(obstacle) => Some(CardLimit { extent: CardExtent::Nothing, cause: obstacle.to_string() }),
+            None => expected.scan.positions().and_then(|positions| {
+                trial(
+                    &expected.scan,
+                    if expected.is_open { positions.min(OPEN_POSITIONS) } else { positions },
+                )
+            }),
+        };
+        let Some(CardLimit { extent, cause }) = limit else {
+            self.gpu = true;
+            return PROMISE.to_owned();
+        };
+        if extent == CardExtent::Most {
+            self.gpu = true;
+        } else if self.gpu_obstacle.is_none() {
+            self.gpu_obstacle = Some(cause.clone());
+            self.is_tried = obstacle.is_none();
+        }
+        match extent {
+            CardExtent::Nothing => format!("not run on a GPU, since {cause}"),
+            CardExtent::Part => format!("run on a GPU only in part, since {cause}"),
+            CardExtent::Most => format!("{PROMISE}, but not throughout, since {cause}"),
+        }
+    }
+}
+
+/// `completed` is the statement with the definitions that it uses.
 fn forecast(
     unit: &SplitUnit,
     expression: u32,
     written: &str,
     completed: &str,
     is_measured: bool,
+    trial: CardTrial,
 ) -> StatementForecast {
     let statement = quoted(written);
     let mut forecast = StatementForecast {
@@ -83,6 +158,7 @@ fn forecast(
         gpu: false,
         notes: Vec::new(),
         gpu_obstacle: None,
+        is_tried: false,
     };
     let scans = match expected_scans(unit, completed, is_measured) {
         Ok(scans) => scans,
@@ -95,14 +171,8 @@ fn forecast(
     forecast.shared = scans.iter().any(|expected| expected.is_certain).then_some(true);
     for expected in &scans {
         let sieving = sieving(&expected.scan);
-        let obstacle = expected.scan.kernel_obstacle();
         forecast.sieved |= matches!(sieving, Sieving::Sieved(_));
-        forecast.gpu |= obstacle.is_none();
-        forecast.gpu_obstacle = forecast.gpu_obstacle.or_else(|| obstacle.as_ref().map(ToString::to_string));
-        let gpu = obstacle.map_or_else(
-            || "run on a GPU, where a worker has one".to_owned(),
-            |obstacle| format!("not run on a GPU, since {obstacle}"),
-        );
+        let gpu = forecast.add_card(expected, trial);
         let subject =
             if scans.len() > 1 { format!("a `{}` is ", expected.scan.form()) } else { String::new() };
         forecast
