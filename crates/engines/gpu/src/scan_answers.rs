@@ -37,7 +37,8 @@ const SUMS: [(&str, i128); 5] = [
     // A refilled loop.
     ("sum(n in 2..=2^22: steps(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)))", 2),
 ];
-const FACTORS_SUM: (&str, i128) = ("sum(n in 2^21..=2^22: totient(3*n))", 1 << 21);
+/// One line lists its factors, and the other counts them.
+const FACTORS_SUM: (&str, i128) = ("sum(n in 2^21..=2^22: totient(3*n) * big_omega(n) + moebius(n))", 1 << 21);
 /// The sums for wide routines. A card computes them before its first such routine.
 const WIDE_SUMS: [(&str, i128); 3] = [
     // The least composite number that passes twelve bases, 318,665,857,834,031,151,167,461, lies among these points.
@@ -142,6 +143,7 @@ mod tests {
         assert!(!SUMS.map(source).concat().contains("atomicExchange"), "only one family may depend on it");
         let sources = SUMS.map(source).concat() + &source(FACTORS_SUM) + &WIDE_SUMS.map(source).concat();
         let templates = [
+            include_str!("../../../../shaders/scan/counts.wgsl"),
             include_str!("../../../../shaders/scan/division.wgsl"),
             include_str!("../../../../shaders/scan/double_division.wgsl"),
             include_str!("../../../../shaders/scan/gcd.wgsl"),

@@ -167,6 +167,9 @@ fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
                 &[(0, 0, false), (0, 2, true), (0, 3, true)]
             }
             "long_polynomial" | "long_decimals" | "long_summary" => &[(0, 0, false), (0, 2, true)],
+            "terms of a sum" => &[(0, 0, false), (0, 1, true), (0, 2, false), (0, 3, true)],
+            "prefix of a sum" => &[(0, 0, false), (0, 1, true), (0, 2, true)],
+            "points of a sum" => &[(0, 0, false), (0, 1, true), (0, 3, true)],
             _ if sieves => &[(0, 0, false), (0, 1, true), (0, 2, false)],
             _ => &[(0, 0, false), (0, 1, true)],
         };
