@@ -38,7 +38,8 @@ const SUMS: [(&str, i128); 5] = [
     ("sum(n in 2..=2^22: steps(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)))", 2),
 ];
 /// One line lists its factors, and the other counts them.
-const FACTORS_SUM: (&str, i128) = ("sum(n in 2^21..=2^22: totient(3*n) * big_omega(n) + moebius(n))", 1 << 21);
+const FACTORS_SUM: (&str, i128) =
+    ("sum(n in 2^21..=2^22: totient(3*n) * big_omega(n) + moebius(n))", 1 << 21);
 /// The sums for wide routines. A card computes them before its first such routine.
 const WIDE_SUMS: [(&str, i128); 3] = [
     // The least composite number that passes twelve bases, 318,665,857,834,031,151,167,461, lies among these points.

@@ -12,10 +12,7 @@ use std::{
 use evaluator::routine::{IntegerBounds, PointRun};
 use rug::Integer;
 
-use super::{
-    cache::KERNEL_NAME,
-    layout::{bits_of, limbs_of},
-};
+use super::{cache::KERNEL_NAME, layout::bits_of};
 use crate::{
     device::{Device, DispatchSetup, SENTINEL},
     fault::GpuError,
@@ -85,6 +82,12 @@ pub(super) fn value_bounds(limbs: usize) -> IntegerBounds {
     IntegerBounds::new(-half.clone(), half - 1)
 }
 
+/// Returns the limbs that a sum has in a column.
+#[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
+pub(super) fn column_value(sum: i128, limbs: usize) -> impl Iterator<Item = u32> {
+    (0..limbs).map(move |index| sum.unbounded_shr(bits_of(index)).cast_unsigned() as u32)
+}
+
 impl ColumnPlaces<'_> {
     /// Returns the first word of `run` in each column.
     pub(super) fn of(&self, run: &PointRun) -> impl Iterator<Item = u32> {
@@ -128,9 +131,8 @@ impl CardColumns {
         let (layout, pipeline) = self.prefix_kernel(device, limbs)?;
         let mut ends = Vec::with_capacity(runs.len() * limbs);
         for runs in runs.chunks(device.workgroups_max() as usize) {
-            let words = |run: &PrefixRun| {
-                [run.start, run.length].into_iter().chain(limbs_of(&run.before.into(), limbs))
-            };
+            let words =
+                |run: &PrefixRun| [run.start, run.length].into_iter().chain(column_value(run.before, limbs));
             let input: Vec<u32> = runs.iter().flat_map(words).collect();
             let pending = device.launch_with(
                 DispatchSetup { blank: SENTINEL, memory: Some((&layout, buffer)), columns: None },

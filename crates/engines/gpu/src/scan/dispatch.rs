@@ -20,7 +20,7 @@ use super::{
     cache::{KERNEL_NAME, ScanKernel},
     columns::ColumnPlaces,
     generate::LaneSchedule,
-    layout::{CUT_SHORT, NO_STOP, PieceReport},
+    layout::{CUT_SHORT, NO_STOP, PieceReport, PieceValue},
     sizing::{BatchCosts, DispatchSize},
 };
 use crate::{
@@ -337,11 +337,12 @@ fn add_totals(goal: Goal, totals: &mut PointTotals, piece: PieceReport) {
     if let Goal::Holds | Goal::Find | Goal::Count = goal {
         totals.hits += u64::from(piece.count);
     } else if piece.count > 0 {
-        totals.value = Some(match (totals.value.take(), goal) {
-            (None, _) => piece.value,
-            (Some(earlier), Goal::Min) => earlier.min(piece.value),
-            (Some(earlier), Goal::Max) => earlier.max(piece.value),
-            (Some(earlier), _) => earlier + piece.value,
+        totals.value = Some(match (totals.value.take(), goal, piece.value) {
+            (None, _, value) => value.into(),
+            (Some(earlier), Goal::Min, value) => earlier.min(value.into()),
+            (Some(earlier), Goal::Max, value) => earlier.max(value.into()),
+            (Some(earlier), _, PieceValue::Short(value)) => earlier + value,
+            (Some(earlier), _, PieceValue::Long(value)) => earlier + value,
         });
     }
 }

@@ -98,9 +98,39 @@ pub(super) struct PieceReport {
     pub(super) count: u32,
     pub(super) coverage: Coverage,
     pub(super) checksum: u128,
-    pub(super) value: Integer,
+    pub(super) value: PieceValue,
     pub(super) steps: u32,
     pub(super) screen_gain: i32,
+}
+
+/// The value of a piece. A short one needs no allocation, which would take most of the host's time for the piece.
+#[derive(Debug, Clone)]
+pub(super) enum PieceValue {
+    Short(i128),
+    Long(Integer),
+}
+
+impl PieceValue {
+    fn of_limbs(limbs: &[u32], is_signed: bool) -> Self {
+        if bits_of(limbs.len()) < i128::BITS {
+            let is_negative = is_signed && limbs.last().is_some_and(|limb| limb.cast_signed() < 0);
+            let fill = -i128::from(is_negative);
+            return Self::Short(
+                limbs.iter().rfold(fill, |value, limb| value << u32::BITS | i128::from(*limb)),
+            );
+        }
+        let value = Integer::from_digits(limbs, Order::Lsf);
+        Self::Long(if is_signed { value.keep_signed_bits(bits_of(limbs.len())) } else { value })
+    }
+}
+
+impl From<PieceValue> for Integer {
+    fn from(value: PieceValue) -> Self {
+        match value {
+            PieceValue::Short(value) => value.into(),
+            PieceValue::Long(value) => value,
+        }
+    }
 }
 
 impl ScanLayout {
@@ -215,11 +245,6 @@ impl ScanLayout {
     pub(super) fn read_report(&self, words: &[u32]) -> PieceReport {
         let trailer = words.len() - REPORT_TRAILER_WORDS;
         let (checksum, limbs) = words[REPORT_HEADER_WORDS..trailer].split_at(self.checksum_limbs);
-        // Most goals have no value, and a new zero allocates nothing.
-        let mut value = if limbs == [0] { Integer::new() } else { Integer::from_digits(limbs, Order::Lsf) };
-        if self.value.min < 0 {
-            value.keep_signed_bits_mut(bits_of(limbs.len()));
-        }
         let checksum = checksum.iter().rfold(0, |sum, limb| sum << u32::BITS | u128::from(*limb));
         PieceReport {
             stop: words[0],
@@ -227,7 +252,7 @@ impl ScanLayout {
             count: words[2],
             coverage: Coverage(words[3]),
             checksum,
-            value,
+            value: PieceValue::of_limbs(limbs, self.value.min.is_negative()),
             steps: words[trailer],
             screen_gain: words[trailer + 1].cast_signed(),
         }

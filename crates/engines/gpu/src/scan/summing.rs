@@ -16,9 +16,9 @@ use super::{
     cache::ScanKernel,
     columns::{
         COLUMN_LIMBS_MAX, COLUMN_WORDS_MAX, ColumnAccess, ColumnPlaces, ColumnUse, PrefixRun,
-        SUMMED_RUN_POINTS_MAX, value_bounds,
+        SUMMED_RUN_POINTS_MAX, column_value, value_bounds,
     },
-    layout::{RunForm, limbs_of, term_bounds},
+    layout::{RunForm, term_bounds},
     sizing::points_of,
 };
 use crate::fault::GpuError;
@@ -223,7 +223,7 @@ impl OpenSums<'_> {
         let wrong = expected
             .iter()
             .zip(ends.chunks(limbs))
-            .find(|((_, sum), end)| limbs_of(&(*sum).into(), limbs) != *end);
+            .find(|((_, sum), end)| column_value(*sum, limbs).ne(end.iter().copied()));
         let Some(((run, sum), end)) = wrong else { return Ok(()) };
         Err(engine.blame(format!(
             "a running sum at {} is {sum} by its reports, and has the words {end:x?} by its terms",
