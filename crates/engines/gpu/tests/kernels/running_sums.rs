@@ -4,6 +4,7 @@
 use arithmetic::control::Control;
 use evaluator::{
     comparison::Sample,
+    routine::PointRun,
     scan::{self, Accelerator, CpuOnly, ScanError, ScanProgress},
 };
 use gpu::{DeviceDrill, GpuAccelerator, GpuEngine, GpuError};
@@ -168,6 +169,59 @@ fn real_bounds_match_the_cores_and_the_reference() {
             assert!(share >= share_min, "{statement}: {share}");
         }
     }
+}
+
+/// Returns a random term in n whose operations a real bound may have.
+fn random_bound(seed: &mut u64, depth: u32) -> String {
+    let mut pick = |choices: &[&'static str]| {
+        *seed += 1;
+        choices[usize::try_from(draw(*seed, choices.len() as u64)).expect("an index")]
+    };
+    if depth == 0 {
+        return pick(&["n", "n", "(n - 5000)", "(n/3)", "n^2", "7", "0.3", "pi", "(-n)"]).to_owned();
+    }
+    let form = pick(&[
+        "(A + B)",
+        "(A - B)",
+        "(A * B)",
+        "(A / B)",
+        "sqrt(A)",
+        "ln(A)",
+        "root(A, 3)",
+        "abs(A)",
+        "min(A, B)",
+        "max(A, B)",
+        "(A)^(2/3)",
+        "(A)^(-2)",
+        "(A)^(1/ln(n))",
+        "exp(atan(A))",
+        "li(A)",
+        "log(A, B)",
+    ]);
+    form.replace('A', &random_bound(seed, depth - 1)).replace('B', &random_bound(seed, depth - 1))
+}
+
+#[test]
+fn the_integers_of_a_stretch_enclose_its_bound_at_every_point() {
+    let mut enclosed = 0;
+    for seed in 0..test_scale::at_least(300) {
+        let bound = format!("sqrt(2) * {}", random_bound(&mut (seed << 8), 1 + u32::from(seed % 3 > 0)));
+        let task = whole_task(&format!("count(n in 1..=2^30: (n % 3 - 1) * 2^100 < {bound})"));
+        let Some(routine) = scan::accelerated_routines(&task, task.first..=task.last).pop() else { continue };
+        let first = 1 + draw(seed, 1 << (4 + seed % 20)).cast_signed();
+        let run = PointRun { outer: Vec::new(), first, length: 1 << (seed % 7) };
+        let [low, high] = &routine.bound_ends(&run)[0];
+        if low.significant_bits().max(high.significant_bits()) < 100 {
+            // The sine keeps the check from sharing the code of real bounds.
+            let check =
+                format!("for n in {first}..={}: {low} - 1 < {bound} + sin(0) < {high} + 1", run.last());
+            let check = whole_task(&check);
+            let block = scan::scan_block_exactly(&check, 0..=check.last, 0, &Control::default());
+            assert_eq!(block.map(|block| (block.end, block.unsettled)), Ok((None, None)), "{bound}, {run:?}");
+            enclosed += 1;
+        }
+    }
+    assert!(enclosed >= 150, "{enclosed}");
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn a_statement_is_told_to_be_shared_sieved_and_run_on_a_gpu_or_else_why_not() {
         ("find n in 1..=10^9: is_prime(n^2 + 1)", (Some(true), false, true), "near a linear function of n"),
         ("for n in 1..=10^9: sin(n) < 2", (Some(true), false, false), "since no kernel computes `sin`"),
         ("sum(k in 1..=10^5: 1/k)", (None, false, false), "if it proves too long for one worker"),
-        ("for n in 1..=10^9: sum(k in 1..=n: moebius(k))^2 <= n", (Some(true), true, false), "in two passes"),
+        ("for n in 1..=10^9: sum(k in 1..=n: moebius(k))^2 <= n", (Some(true), true, true), "in two passes"),
         (
             "find n in 1..=10^6 with s = 0 then s + n: s == 6",
             (Some(true), false, false),
