@@ -57,7 +57,6 @@ pub(crate) fn adjacent_wide_prime(value: i128, is_above: bool) -> Option<i128> {
     None
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "the product fits a word")]
 fn has_small_divisor(n: u128) -> bool {
     if n.is_multiple_of(2) {
         return true;

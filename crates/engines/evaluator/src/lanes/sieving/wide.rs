@@ -47,7 +47,9 @@ impl WideWindow {
         let limit = tests.min(points.into()) / if step == 1 { 1 } else { INVERSE_COST };
         window.cross_out(2);
         base.with(limit.min(WINDOW_POINTS_MAX.into()), |primes| {
-            primes.iter().for_each(|prime| window.cross_out((*prime).into()));
+            for prime in primes {
+                window.cross_out((*prime).into());
+            }
         });
         Some(window)
     }

@@ -257,7 +257,6 @@ impl<'r> TrialKernel<'r> {
         let turns = match operation {
             _ if is_sieved => 0,
             Operation::IsPrime | Operation::Wide(W::IsPrime) if *result == 1 => bases * bits,
-            Operation::IsPrime | Operation::Wide(W::IsPrime | W::MayBePrime) => bits,
             Operation::Call(Function::NextPrime | Function::PreviousPrime)
             | Operation::Wide(W::NextPrime | W::PreviousPrime) => {
                 let gap = Integer::from(result - first).abs().to_u64().unwrap_or(0);
@@ -268,7 +267,8 @@ impl<'r> TrialKernel<'r> {
             }
             Operation::Call(Function::Gcd | Function::Lcm | Function::Jacobi | Function::Kronecker)
             | Operation::FibonacciModulo
-            | Operation::Wide(W::FibonacciModulo) => bits,
+            | Operation::IsPrime
+            | Operation::Wide(W::FibonacciModulo | W::IsPrime | W::MayBePrime) => bits,
             _ => 0,
         };
         self.take_turns(turns, HandBack::Turns)

@@ -40,7 +40,7 @@ const PLACE_STEPS: u64 = 1 << 17;
 /// A place ends after this many instructions in any case.
 const PLACE_STEPS_MAX: u64 = 1 << 20;
 /// The same before a task, which must not wait for the trial.
-const TASK_STEPS_MAX: u64 = 1 << 13;
+const TASK_STEPS_MAX: u64 = 1 << 11;
 /// The runs of a task with more points have at least [`RUN_POINTS`] points.
 const SHORT_TASK_POINTS_MAX: u128 = 1 << 12;
 /// Shorter rows get no sieve.
@@ -77,7 +77,11 @@ pub fn card_limit(scan: &Scan, positions: u128) -> Option<CardLimit> {
 #[must_use]
 pub fn is_beyond_cards(task: &ScanTask, control: &Control) -> bool {
     let is_short = task.last.saturating_sub(task.first) < SHORT_TASK_POINTS_MAX;
-    let Some(scan) = task.checked_scan().filter(|scan| is_short && scan.running.is_none()) else {
+    // The trial computes each constant from its text.
+    let captured = task.requested.iter().flat_map(|part| &part.request.request().captured);
+    let has_all_texts = captured.flatten().next().is_none();
+    let Some(scan) = task.checked_scan().filter(|scan| is_short && has_all_texts && scan.running.is_none())
+    else {
         return false;
     };
     let Some((trial, positions)) =
