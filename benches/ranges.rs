@@ -3,7 +3,7 @@
 //!
 //! Every time is the processor time of a whole process with one thread, and all contenders must give the same answer. On
 //! lavapipe it is the time that a worker of a small cluster spends on the job. `QUORATE_BASELINE` names the `coordinator`
-//! of `fec40a2`, beside which its `worker` must lie.
+//! of that release, beside which its `worker` must lie.
 //!
 //! Options: `--rounds N` (default 5); `--items N`, the number of values of `n^5 % 30 == n % 30` (default 40 million), to
 //! which the other ranges are scaled; and any number of `--only TEXT`, for just the rows whose titles contain such a text.
@@ -15,6 +15,8 @@ mod certificate {
     pub(crate) mod size;
 }
 
+#[path = "ranges/famous.rs"]
+mod famous;
 #[path = "ranges/wordings.rs"]
 mod wordings;
 
@@ -191,9 +193,11 @@ fn measure(rounds: usize, values: u32, only: &[String]) -> BenchResult<()> {
     bench.twin_primes()?;
     bench.searches()?;
     bench.lander_and_parkin()?;
+    bench.goldbach()?;
     bench.wordings()?;
     bench.searches_on_lavapipe()?;
     bench.short_rows()?;
+    bench.polya()?;
     if bench.wants("instructions on navi21") {
         print_instructions()?;
     }
@@ -372,25 +376,28 @@ impl RangeBench<'_> {
         Ok(())
     }
 
-    /// Meters the thread that feeds the card, as the benchmark `cards` does.
     fn short_rows(&self) -> BenchResult<()> {
-        const TITLE: &str = "the host's time for rows of ten, against one core";
-        if !cfg!(target_os = "linux") || !self.wants_on_lavapipe(TITLE) {
+        let text = format!("count(a in 1..={}, b in 1..=10: (a*a + b) % 7 == 0)", self.scaled(1e7, 1));
+        self.host_share("the host's time for rows of ten, against one core", &text, "tasks = 1\n", 0.02)
+    }
+
+    /// Meters the thread that feeds the card, as the benchmark `cards` does. `keys` are those of the card's job.
+    fn host_share(&self, title: &str, text: &str, keys: &str, ratio_max: f64) -> BenchResult<()> {
+        if !cfg!(target_os = "linux") || !self.wants_on_lavapipe(title) {
             return Ok(());
         }
         install_meter(self.dir)?;
-        let text = format!("count(a in 1..={}, b in 1..=10: (a*a + b) % 7 == 0)", self.scaled(1e7, 1));
         let on_card = || -> BenchResult<TimedAnswer> {
             let dir = tempfile::tempdir_in(self.dir)?;
             let value = dir.path().join("value.txt");
             let mut worker = on_software_driver(&self.ours.with_file_name("worker"), self.dir);
             worker.args(["compute", "--gpu", "--threads", "1", "--out"]).arg(&value);
-            let report = metered_report(worker.arg(self.job_file_with(&text, "", "tasks = 1\n")?), self.dir)?;
+            let report = metered_report(worker.arg(self.job_file_with(text, "", keys)?), self.dir)?;
             let seconds = report["host_s"].as_f64().ok_or("the meter has no time")?;
             Ok(TimedAnswer { answer: first_answer(&value)?, seconds })
         };
-        let times = self.in_turns(|| Ok(vec![Some(on_card()?), Some(self.on_cpu(self.ours, &text)?)]))?;
-        print_times(TITLE, &times, [0, 1], 0.02, "");
+        let times = self.in_turns(|| Ok(vec![Some(on_card()?), Some(self.on_cpu(self.ours, text)?)]))?;
+        print_times(title, &times, [0, 1], ratio_max, "");
         Ok(())
     }
 

@@ -143,8 +143,7 @@ static void sieve_segment(unsigned char *is_prime, u64 first, u64 length, const 
     }
 }
 
-// Checks Goldbach's conjecture for 2n, from n = 10^12 to 10^12 + bound, with a segmented sieve. Prints the largest of the
-// least primes.
+// Checks Goldbach's conjecture for 2n, from n = 10^12 to 10^12 + bound, with a segmented sieve.
 static void goldbach(u64 bound) {
     enum { SEGMENT = 1 << 19, MARGIN = 1 << 13, ROOT = 1500000 };
     static unsigned char is_composite[ROOT], is_prime[SEGMENT + MARGIN];
@@ -157,7 +156,6 @@ static void goldbach(u64 bound) {
                 is_composite[multiple] = 1;
         }
     const u64 start = 1000000000000, end = start + bound + 1;
-    uint32_t largest = 0;
     for (u64 low = start; low < end; low += SEGMENT) {
         u64 first = 2 * (low - MARGIN) + 1;
         sieve_segment(is_prime, first, SEGMENT + MARGIN, primes);
@@ -166,10 +164,9 @@ static void goldbach(u64 bound) {
             while (!is_prime[(2 * n - *prime - first) / 2])
                 if (*++prime > 2 * MARGIN - 1)
                     exit(1);
-            largest = *prime > largest ? *prime : largest;
         }
     }
-    printf("%" PRIu32 "\n", largest);
+    puts("true");
 }
 
 int main(int count, char **arguments) {
