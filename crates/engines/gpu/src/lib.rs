@@ -125,6 +125,8 @@ pub struct GpuEngine {
     scan_kernels: ScanKernels,
     /// The result of the known-answer tests of wide routines, once one was needed.
     wide_admission: OnceLock<Result<(), GpuError>>,
+    /// The same for routines with nearby calls.
+    nearby_admission: OnceLock<Result<(), GpuError>>,
     differing: scan::DifferingStatements,
     sampler: Sampler,
     bit_flip: bool,
@@ -182,6 +184,7 @@ impl GpuEngine {
             long: LongState::default(),
             scan_kernels: ScanKernels::default(),
             wide_admission: OnceLock::new(),
+            nearby_admission: OnceLock::new(),
             differing: scan::DifferingStatements::default(),
             sampler: Sampler::default(),
             bit_flip: false,

@@ -3,6 +3,8 @@
 
 mod history;
 
+use std::sync::OnceLock;
+
 use arithmetic::control::Control;
 use evaluator::{
     routine::{PointRun, Routine},
@@ -48,6 +50,12 @@ const WIDE_SUMS: [(&str, i128); 3] = [
     ("sum(n in 1..=2^22: powmod(n - 3^30, n^2 + 2^130, n + 3^50) + powmod(3, n^2, n + 3^90))", 1),
     ("sum(n in 1..=2^22: fib(n^2 + 2^130) % (n + 3^50))", 1),
 ];
+/// The sum for routines with windows or a table of next primes. A card computes it before its first such routine.
+const NEARBY_SUM: (&str, i128) = (
+    "sum(n in 2^30..=2^30 + 2^22: first(p in 2..: is_prime(p) and is_prime(2*n - p)) \
+     + sum(k in 0..6: if(is_prime(k), previous_prime(2*n + k), next_prime(k^7 % 99))))",
+    1 << 30,
+);
 /// They make two full pieces, of which a sieve derives the second, and a short one.
 const POINTS: u32 = 650;
 const INVOCATION_POINTS: u32 = 5;
@@ -93,12 +101,17 @@ impl GpuEngine {
 
     /// Runs the known-answer tests that `routine` needs beyond those of its family, unless they have run.
     pub(crate) fn admit_routine(&self, routine: &Routine) -> Result<(), GpuError> {
-        if !routine.is_wide() {
-            return Ok(());
+        let admit = |admission: &OnceLock<Result<(), GpuError>>, sums: &[(&str, i128)]| {
+            let check = || sums.iter().try_for_each(|(statement, first)| self.check_sum(statement, *first));
+            admission.get_or_init(|| check().map_err(|error| self.device.fail(error))).clone()
+        };
+        if routine.is_wide() {
+            admit(&self.wide_admission, &WIDE_SUMS)?;
         }
-        let check =
-            || WIDE_SUMS.into_iter().try_for_each(|(statement, first)| self.check_sum(statement, first));
-        self.wide_admission.get_or_init(|| check().map_err(|error| self.device.fail(error))).clone()
+        if !routine.nearby_calls().is_empty() {
+            admit(&self.nearby_admission, &[NEARBY_SUM])?;
+        }
+        Ok(())
     }
 
     pub(super) fn check_factor_lists(&self) -> Result<(), GpuError> {
@@ -142,7 +155,10 @@ mod tests {
             ScanShader::generate(&routine, Variant::Base).expect("a shader").source().to_owned()
         };
         assert!(!SUMS.map(source).concat().contains("atomicExchange"), "only one family may depend on it");
-        let sources = SUMS.map(source).concat() + &source(FACTORS_SUM) + &WIDE_SUMS.map(source).concat();
+        let sources = SUMS.map(source).concat()
+            + &source(FACTORS_SUM)
+            + &source(NEARBY_SUM)
+            + &WIDE_SUMS.map(source).concat();
         let templates = [
             include_str!("../../../../shaders/scan/counts.wgsl"),
             include_str!("../../../../shaders/scan/division.wgsl"),
@@ -154,6 +170,7 @@ mod tests {
             include_str!("../../../../shaders/scan/sieve.wgsl"),
             include_str!("../../../../shaders/scan/primes.wgsl"),
             include_str!("../../../../shaders/scan/wide_sieve.wgsl"),
+            include_str!("../../../../shaders/scan/windows.wgsl"),
         ];
         let generic = include_str!("../../../../shaders/scan/wide_modulus.wgsl");
         for line in generic.lines().filter(|line| line.starts_with("fn ")) {

@@ -10,7 +10,10 @@ use expression::Goal;
 use job::expressions::Coverage;
 use rug::{Integer, integer::Order};
 
-use super::columns::{ColumnAccess, ColumnUse};
+use super::{
+    columns::{ColumnAccess, ColumnUse},
+    sieve::SievePlan,
+};
 
 pub(super) const RUN_POINTS_MAX: u32 = 1 << 22;
 /// No piece has more points.
@@ -55,8 +58,8 @@ impl RunForm {
 
     /// Returns the form for a box with these rows if its runs should wrap. A sieve needs runs within a row.
     pub(super) fn of_box(routine: &Routine, rows: &WrappedRows) -> Option<Self> {
-        let limit =
-            if routine.sieved_calls().is_empty() { WRAPPED_ROW_POINTS_MAX } else { LONG_ROW_POINTS_MIN };
+        let sieves = !SievePlan::of(routine).lines.is_empty();
+        let limit = if sieves { LONG_ROW_POINTS_MIN } else { WRAPPED_ROW_POINTS_MAX };
         (rows.row_points() < u128::from(limit)).then(|| Self::Wrapped(rows.clone()))
     }
 

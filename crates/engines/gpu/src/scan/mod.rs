@@ -17,10 +17,11 @@
 //! | routine | its kernel |
 //! |---|---|
 //! | `is_prime` or a function that factors, of a linear argument | sieves each piece in workgroup memory (`sieve.rs`), and evaluates only the points that pass the gate |
+//! | a function of primes whose argument stays near a line | sieves a window around the line (`windows.rs`) |
 //! | a costly branch, such as the body behind a filter | finishes the points that do not enter it, and gathers the others |
 //! | one loop of uneven length | runs it in slices, and gives an invocation the next point after each |
 //!
-//! The first two need long runs, so a routine may have a kernel for each [`RunForm`]. In a box with short rows a run goes
+//! The first three need long runs, so a routine may have a kernel for each [`RunForm`]. In a box with short rows a run goes
 //! on over their ends, and the kernel derives each point from its offset.
 //!
 //! # Running sums and real bounds
@@ -56,6 +57,7 @@ mod sieve;
 mod sizing;
 mod summing;
 mod task;
+mod windows;
 
 pub use self::{
     accelerator::GpuAccelerator,

@@ -16,6 +16,12 @@ use crate::{
 pub(super) const PRIME_BITS_MAX: u32 = 22;
 // The forecast of `coordinator check` has these limits too.
 const _: () = assert!(2 * PRIME_BITS_MAX == SIEVED_FACTOR_BITS && WORK_TURNS_MAX == KERNEL_TURNS_MAX);
+/// The number of odd primes in the table.
+pub(super) const PRIME_COUNT: u32 = 295_946;
+/// Behind them stands, for each odd number up to one above this, the least odd prime that is not smaller.
+pub(super) const NEXT_PRIMES_END: u32 = 1 << 14;
+/// The sum of those primes, each times its odd number, modulo 2^32.
+pub(super) const NEXT_PRIMES_SUM: u32 = 3_540_108_075;
 const PRIMES_SUM: u64 = 596_946_687_122;
 
 pub(super) static PRIMES: LazyLock<PrimeTable> = LazyLock::new(PrimeTable::new);
@@ -78,8 +84,10 @@ pub(super) struct CardPrimes {
 
 impl CardPrimes {
     pub(super) fn new(device: &Device) -> Self {
+        let next_prime = |odd: u32| &PRIMES.primes[PRIMES.count_up_to((odd - 1).into()) as usize];
+        let next_primes = (1..=NEXT_PRIMES_END + 1).step_by(2).map(next_prime);
         let mut words: Vec<u32> =
-            PRIMES.primes.iter().flat_map(|prime| [*prime, reciprocal(*prime)]).collect();
+            PRIMES.primes.iter().chain(next_primes).flat_map(|prime| [*prime, reciprocal(*prime)]).collect();
         if let Some(DeviceDrill::WrongPrimes(change)) = device.drill {
             change(&mut words);
         }

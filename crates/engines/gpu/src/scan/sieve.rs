@@ -12,13 +12,19 @@
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use evaluator::{
-    routine::{Instruction, LinearArgument, Operation, PointRun, Progression, Register, Routine, SievedCall},
+    routine::{
+        Instruction, LinearArgument, NearbyLine, Operation, PointRun, Progression, Register, Routine,
+        SievedCall,
+    },
     words::PROVEN_END,
 };
 use expression::Function;
 use job::expressions::Coverage;
 
-use super::primes::{PRIME_BITS_MAX, PRIMES};
+use super::{
+    primes::{PRIME_BITS_MAX, PRIMES},
+    windows::{WindowPlan, window_ends, window_length},
+};
 use crate::shader::WORKGROUP_INVOCATIONS;
 
 /// With the largest reports, they fill the 16 KiB that every adapter gives a workgroup.
@@ -67,9 +73,17 @@ pub(super) enum LineKind {
     Factors,
 }
 
+/// The numbers that a line has.
+#[derive(Debug, Clone)]
+enum LineSource {
+    Argument(LinearArgument),
+    /// The odd numbers around this line. See [`windows`](super::windows).
+    Window(NearbyLine),
+}
+
 #[derive(Debug, Clone)]
 pub(super) struct SieveLine {
-    argument: LinearArgument,
+    source: LineSource,
     pub(super) kind: LineKind,
     /// Whether its values may exceed a word.
     pub(super) is_wide: bool,
@@ -91,6 +105,8 @@ pub(super) struct SievePlan {
     pub(super) lines: Vec<SieveLine>,
     /// By the register of the call's result.
     pub(super) sites: BTreeMap<Register, SievedSite>,
+    /// Its windows are the last of `lines`.
+    pub(super) nearby: WindowPlan,
     /// If the first line is that of the gate, the coverage of a point that it rejects.
     pub(super) rejected: Option<Coverage>,
     /// Whether the memory begins with a bit for each point, which the screen sets.
@@ -113,6 +129,21 @@ impl LineValues {
     /// Stands for values that are all negative. It has the one value 0, which is as little a prime, at the place of no point.
     const NEGATIVE: Self =
         Self { length: 1, origin: 1 << 30, direction: 1, is_halved: false, first: 0, stride: 0, last: 0 };
+
+    /// Returns the values of a window. The place of a number is its distance from the first.
+    fn of_odd_numbers(numbers: RangeInclusive<u64>) -> Option<Self> {
+        let (first, last) = numbers.into_inner();
+        let length = u32::try_from((last - first) / 2 + 1).ok()?;
+        Some(Self {
+            length,
+            origin: 0,
+            direction: 1,
+            is_halved: true,
+            first: first.into(),
+            stride: 2,
+            last: last.into(),
+        })
+    }
 
     /// Returns these values with the bounds of a whole stretch, whose last piece begins `distance` points later and has the
     /// `last` values. Returns `None` unless moving the first value yields each piece, and one depth suits them all.
@@ -137,6 +168,12 @@ impl SievePlan {
             plan.add(&call, is_at_every_point);
             let gate = routine.gate.filter(|gate| is_first && gate.result == call.target);
             plan.rejected = plan.rejected.or(gate.map(|gate| gate.coverage));
+        }
+        // The pieces of a line of factors are too short for the margins of a window.
+        let has_factors = plan.lines.iter().any(|line| line.kind == LineKind::Factors);
+        plan.nearby = WindowPlan::of(routine, plan.lines.len()..if has_factors { 0 } else { LINES_MAX });
+        for line in &plan.nearby.windows {
+            plan.lines.push(SieveLine::new(LineSource::Window(line.clone()), LineKind::Tested));
         }
         plan
     }
@@ -170,13 +207,7 @@ impl SievePlan {
             if self.lines.len() == LINES_MAX || (is_gap && kind != LineKind::Tested) {
                 return;
             }
-            self.lines.push(SieveLine {
-                argument: call.argument.clone(),
-                kind,
-                is_wide: false,
-                only_counts: false,
-                shifts: 0..=0,
-            });
+            self.lines.push(SieveLine::new(LineSource::Argument(call.argument.clone()), kind));
         }
         self.lines[site.line].is_wide |= call.is_wide;
         let shifts = &mut self.lines[site.line].shifts;
@@ -192,18 +223,13 @@ impl SievePlan {
 
     /// Returns the most points of a piece of `run`, which is a power of two.
     pub(super) fn segment_points(&self, run: &PointRun) -> u32 {
-        let has_odd_step =
-            |line: &SieveLine| line.argument.on_run(run).is_some_and(|values| values.step & 1 == 1);
-        let halvings: Vec<bool> = self.lines.iter().map(has_odd_step).collect();
+        let strides: Vec<Option<u128>> = self.lines.iter().map(|line| line.stride(run)).collect();
         let words = |points: u32| {
-            let lines = self.lines.iter().zip(&halvings).map(|(line, has_odd_step)| {
-                let values = line.value_count(points);
-                line.words(if *has_odd_step && line.kind != LineKind::Factors {
-                    values.div_ceil(2)
-                } else {
-                    values
-                })
-            });
+            let lines = self
+                .lines
+                .iter()
+                .zip(&strides)
+                .map(|(line, stride)| line.words(line.length(*stride, points)));
             self.screen_words(points) + lines.sum::<u32>()
         };
         let mut points = SEGMENT_POINTS_MAX;
@@ -221,7 +247,8 @@ impl SievePlan {
     pub(super) fn edges(&self, run: &PointRun) -> Vec<u32> {
         let mut edges = Vec::new();
         for line in &self.lines {
-            let Some(Progression { first, step }) = line.argument.on_run(run) else { continue };
+            let LineSource::Argument(argument) = &line.source else { continue };
+            let Some(Progression { first, step }) = argument.on_run(run) else { continue };
             // The offset of the first value that lies on the other side of `bound` than those before it.
             let crossing = |bound: i128| {
                 let distance =
@@ -282,17 +309,40 @@ struct SieveDepth {
 }
 
 impl SieveLine {
+    fn new(source: LineSource, kind: LineKind) -> Self {
+        Self { source, kind, is_wide: false, only_counts: false, shifts: 0..=0 }
+    }
+
+    /// Returns by how much the line moves from one point of `run` to the next.
+    fn stride(&self, run: &PointRun) -> Option<u128> {
+        match &self.source {
+            LineSource::Argument(argument) => argument.on_run(run).map(|values| values.step.unsigned_abs()),
+            LineSource::Window(line) => line.stride(run),
+        }
+    }
+
+    /// Returns the most values that the line keeps for `points` points.
+    fn length(&self, stride: Option<u128>, points: u32) -> u32 {
+        if let LineSource::Window(_) = self.source {
+            return window_length(stride, points);
+        }
+        let is_halved = stride.is_some_and(|stride| stride % 2 == 1) && self.kind != LineKind::Factors;
+        self.value_count(points).div_ceil(1 + u32::from(is_halved))
+    }
+
     /// Returns whether the stride is 1 or 2 in every piece.
     pub(super) fn has_short_stride(&self) -> bool {
-        self.argument.coefficients().is_some_and(|coefficients| coefficients.step.unsigned_abs() <= 2)
+        let LineSource::Argument(argument) = &self.source else { return true };
+        argument.coefficients().is_some_and(|coefficients| coefficients.step.unsigned_abs() <= 2)
     }
 
     /// Returns how many points later this line's argument takes the values of `other`.
     fn shift_of(&self, other: &LinearArgument) -> Option<i32> {
-        if self.argument == *other {
+        let LineSource::Argument(argument) = &self.source else { return None };
+        if argument == other {
             return Some(0);
         }
-        let own = self.argument.coefficients()?;
+        let own = argument.coefficients()?;
         let other = other.coefficients()?;
         let distance = other.first.checked_sub(own.first)?;
         let is_on_line = own.step == other.step && distance.checked_rem(own.step)? == 0;
@@ -321,7 +371,12 @@ impl SieveLine {
     /// Returns `None` if a value is too large. A line of `is_prime` leaves out negative values, and a line of factors needs
     /// positive ones.
     fn values(&self, piece: &PointRun) -> Option<LineValues> {
-        let Progression { first, step } = self.argument.on_run(piece)?;
+        let Progression { first, step } = match &self.source {
+            LineSource::Argument(argument) => argument.on_run(piece)?,
+            LineSource::Window(line) => {
+                return LineValues::of_odd_numbers(window_ends(line, piece, VALUE_MIN)?);
+            }
+        };
         let last_offset = i64::from(piece.length - 1) + i64::from(*self.shifts.end());
         let least_offset = if step >= 0 { i64::from(*self.shifts.start()) } else { last_offset };
         let least = first.checked_add(step.checked_mul(least_offset.into())?)?;

@@ -15,6 +15,9 @@ mod estimates;
 mod long_integers;
 mod operations;
 mod positions;
+#[path = "../../../evaluator/tests/evaluator/prime_loop_statements.rs"]
+mod prime_loop_statements;
+mod prime_loops;
 mod products;
 mod promises;
 #[path = "../../../evaluator/tests/evaluator/random_statements.rs"]

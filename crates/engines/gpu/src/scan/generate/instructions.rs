@@ -246,6 +246,9 @@ impl RoutineTranslator<'_> {
                 let bounds = &self.routine.registers[target.0 as usize];
                 let site = self.sieve.sites.get(target).copied();
                 let result = match (operation, &operands[..]) {
+                    _ if let Some(site) = self.sieve.nearby.sites.get(target) => {
+                        self.writer.nearby_call(*operation, &operands, *site)?
+                    }
                     (Operation::IsPrime, [argument]) => self.primality(argument, site, PrimeReach::Word),
                     (Operation::Wide(WideOperation::IsPrime), [argument]) => {
                         self.primality(argument, site, PrimeReach::Wide)

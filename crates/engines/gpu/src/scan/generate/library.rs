@@ -26,6 +26,7 @@ const QUEUED: &str = concat!(
     include_str!("../../../../../../shaders/scan/queue.wgsl"),
     include_str!("../../../../../../shaders/scan/sieve.wgsl"),
     include_str!("../../../../../../shaders/scan/counts.wgsl"),
+    include_str!("../../../../../../shaders/scan/windows.wgsl"),
     include_str!("../../../../../../shaders/scan/queued.wgsl"),
 );
 const ENTRY_POINT: &str = "main";

@@ -9,6 +9,7 @@
 //! | `wide` | the operations of a wide routine, and the functions for each number of limbs |
 //! | `counts` | the functions that need only the counts of prime factors |
 //! | `columns` | the terms and the values of running sums |
+//! | `nearby` | the calls that ask the table of next primes or a window first |
 //! | `instructions` | the routine, its checksum and its goal |
 //! | `schedule` | the calls that sieve a piece |
 //! | `steps` | the count of operations in each loop and long branch |
@@ -24,6 +25,7 @@ mod integers;
 mod library;
 mod limbs;
 mod modular;
+mod nearby;
 mod primes;
 mod roots;
 mod schedule;
@@ -37,6 +39,7 @@ use self::instructions::{PointCode, PointFunction};
 pub use self::schedule::LaneSchedule;
 use super::{
     layout::{CUT_SHORT, NO_STOP, RunForm, ScanLayout, limb_count},
+    primes::{NEXT_PRIMES_END, NEXT_PRIMES_SUM, PRIME_COUNT},
     sieve::{LINE_WORDS, MEMORY_WORDS, SievePlan},
 };
 use crate::{receipt::WORK_TURNS_MAX, shader::Variant};
@@ -130,6 +133,9 @@ impl ShaderDraft<'_> {
             ("SAVED_LIMBS", evaluate.saved_limbs.max(1) as u64),
             ("LINES", sieve.lines.len().max(1) as u64),
             ("LINE_WORDS", LINE_WORDS as u64),
+            ("TABLE_START", PRIME_COUNT.into()),
+            ("TABLE_END", NEXT_PRIMES_END.into()),
+            ("TABLE_SUM", NEXT_PRIMES_SUM.into()),
             ("MEMORY_WORDS", MEMORY_WORDS.into()),
             ("HAS_STRETCHES", (schedule == LaneSchedule::Queued).into()),
             ("HAS_SCREEN", sieve.has_screen.into()),

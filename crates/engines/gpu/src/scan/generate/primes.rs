@@ -8,7 +8,7 @@ use super::{
     integers::{ShaderInteger, unsigned},
     limbs::{Limb, ShaderWriter},
 };
-use crate::scan::sieve::SievedSite;
+use crate::scan::{layout::hull, primes::NEXT_PRIMES_END, sieve::SievedSite};
 
 /// The largest prime below 2^64.
 const WORD_PRIME_MAX: u64 = u64::MAX - 58;
@@ -54,7 +54,7 @@ fn site_arguments(site: SievedSite) -> String {
 }
 
 impl ShaderWriter {
-    fn tested_word(&mut self, a: &ShaderInteger) -> ShaderInteger {
+    pub(super) fn tested_word(&mut self, a: &ShaderInteger) -> ShaderInteger {
         let n = self.maximum(a, &ShaderInteger::constant(0));
         self.require(&n, &unsigned(WORD_BITS))
     }
@@ -79,7 +79,12 @@ impl ShaderWriter {
     }
 
     pub(super) fn sieved_primality(&mut self, site: SievedSite) -> SievedPrimality {
-        let known = self.name(&format!("sieved_primality({})", site_arguments(site)));
+        self.known_primality(&format!("sieved_primality({})", site_arguments(site)))
+    }
+
+    /// `call` gives `COMPOSITE`, `PRIME` or `UNTESTED`.
+    pub(super) fn known_primality(&mut self, call: &str) -> SievedPrimality {
+        let known = self.name(call);
         SievedPrimality {
             is_prime: self.define(&format!("u32({known} == PRIME)"), 1),
             is_untested: self.define(&format!("u32({known} == UNTESTED)"), 1),
@@ -100,13 +105,27 @@ impl ShaderWriter {
         self.load(&result)
     }
 
-    /// Returns the nearest prime on one side of `a`. By Bertrand's postulate one up to `2 a` is prime.
+    /// Returns the nearest prime on one side of `a`.
     pub(super) fn adjacent_prime(
         &mut self,
         a: &ShaderInteger,
         direction: PrimeSide,
         site: Option<SievedSite>,
         reach: PrimeReach,
+    ) -> ShaderInteger {
+        let is_upwards = direction == PrimeSide::Above;
+        let gap = site.map(|site| format!("sieved_gap({}, {is_upwards})", site_arguments(site)));
+        self.prime_after_gap(a, direction, reach, |_, _| gap)
+    }
+
+    /// Like [`Self::adjacent_prime`]. `gap` gets the argument, and may return a call that gives the distance to the prime, or 0
+    /// if it does not know that. By Bertrand's postulate a number up to `2 a` is prime.
+    pub(super) fn prime_after_gap(
+        &mut self,
+        a: &ShaderInteger,
+        direction: PrimeSide,
+        reach: PrimeReach,
+        gap: impl FnOnce(&mut Self, &ShaderInteger) -> Option<String>,
     ) -> ShaderInteger {
         // The largest argument on this side, and the largest number that the search tries.
         let (argument_max, candidate_max) = match (reach, direction) {
@@ -122,11 +141,11 @@ impl ShaderWriter {
         };
         let factor = if direction == PrimeSide::Above { 2_u32 } else { 1 };
         let bounds = IntegerBounds::new(2, Integer::from(&a.bounds.max * factor).min(candidate_max.into()));
-        let Some(site) = site else { return self.search_prime(&a, direction, bounds, reach) };
-        let gap = format!("sieved_gap({}, {})", site_arguments(site), direction == PrimeSide::Above);
+        let Some(gap) = gap(self, &a) else { return self.search_prime(&a, direction, bounds, reach) };
         let gap = self.define(&gap, u32::MAX);
         let sieved = self.moved(&a, direction, &ShaderInteger::of_limb(gap));
-        let prime = self.variable_with(bounds.clone(), &sieved);
+        // The next candidate of a loop may be any prime of the table.
+        let prime = self.variable_with(hull(&bounds, &IntegerBounds::new(2, 2 * NEXT_PRIMES_END)), &sieved);
         let is_unknown = self.limb_equal(gap, Limb::ZERO);
         self.begin_if(is_unknown);
         let found = self.search_prime(&a, direction, bounds, reach);

@@ -52,6 +52,11 @@ pub(super) fn sieve_function(sieve: &SievePlan) -> String {
             );
         }
     }
+    if sieve.nearby.reads_table {
+        opening.push("open_table(local);".to_owned());
+        sieving.push("sum_table(local);".to_owned());
+        closing.push("has_true_primes = close_table() && has_true_primes;".to_owned());
+    }
     let mut function =
         "fn sieve_lines(piece: Piece, local: u32) -> bool {\n    var has_true_primes = true;\n".to_owned();
     for line in [opening, sieving, closing].join(&"workgroupBarrier();".to_owned()) {
