@@ -53,7 +53,7 @@ const WIDE_SUMS: [(&str, i128); 3] = [
 /// The sum for routines with windows or a table of next primes. A card computes it before its first such routine.
 const NEARBY_SUM: (&str, i128) = (
     "sum(n in 2^30..=2^30 + 2^22: first(p in 2..: is_prime(p) and is_prime(2*n - p)) \
-     + sum(k in 0..6: if(is_prime(k), previous_prime(2*n + k), next_prime(k^7 % 99))))",
+     + max(k in 0..6: if(is_prime(k), previous_prime(2*n + k), next_prime(k^7 % 99)) % 50))",
     1 << 30,
 );
 /// They make two full pieces, of which a sieve derives the second, and a short one.

@@ -423,6 +423,8 @@ impl SieveLine {
 
     /// Returns `None` if the line cannot be sieved within `turns`.
     fn depth(&self, values: &LineValues, points: u32, turns: u32) -> Option<SieveDepth> {
+        // A window is as much work as the line of an argument that takes all of its numbers.
+        let points = if let LineSource::Window(_) = self.source { 2 * values.length } else { points };
         let has_even_bits =
             self.kind != LineKind::Factors && (values.first & !values.stride).is_multiple_of(2);
         if values.first.cast_signed() < VALUE_MIN || values.stride == 0 || has_even_bits {

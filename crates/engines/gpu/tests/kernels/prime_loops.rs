@@ -2,7 +2,7 @@
 
 use arithmetic::control::Control;
 use evaluator::{comparison::Sample, scan};
-use gpu::{DeviceDrill, GpuError, LaneSchedule};
+use gpu::{DeviceDrill, LaneSchedule};
 use job::{answers::Version, expressions::ScanTask, task::Task};
 
 use crate::{
@@ -77,10 +77,7 @@ fn a_card_with_a_fault_in_its_table_or_its_windows_signs_nothing() {
         DeviceDrill::WrongCode("((place >> 1u) & 31u)) & ~place", "((place >> 1u) & 30u)) & ~place");
     for (_, engine) in [wrong_entry, wrong_bit].into_iter().flat_map(drilled) {
         let outcome = engine.run(&task, &Control::default());
-        assert!(
-            matches!(outcome, Err(GpuError::Mismatch { .. } | GpuError::WrongAnswer { .. })),
-            "{outcome:?}"
-        );
+        assert!(outcome.as_ref().is_err_and(|error| error.to_string().contains(" gave ")), "{outcome:?}");
         assert!(!engine.in_service());
     }
 }
