@@ -233,9 +233,14 @@ impl ScanSizing {
         let point_steps = costs.workgroup_steps.div_ceil(costs.invocation_points);
         let is_outlier = u64::from(costs.workgroup_steps) * costs.workgroups > OUTLIER_RATIO * costs.steps;
         self.wanted_point_steps = if is_outlier { 0 } else { point_steps.saturating_add(point_steps / 4) };
-        let allowed = (TURNS_TARGET / point_turns.max(1))
-            .min(STEPS_TARGET / point_steps.max(1))
-            .min(GROWTH_MAX * self.invocation_points);
+        // Loops that were cut short do not tell their turns. The bound above has already fallen for them.
+        let within_turns = if costs.turns == CUT_SHORT {
+            costs.invocation_points / 2
+        } else {
+            TURNS_TARGET / point_turns.max(1)
+        };
+        let allowed =
+            within_turns.min(STEPS_TARGET / point_steps.max(1)).min(GROWTH_MAX * self.invocation_points);
         // A power of two divides the length of a run, so that its last piece is full.
         self.invocation_points = 1 << allowed.clamp(1, self.invocation_points_max).ilog2();
     }
