@@ -539,6 +539,6 @@ fn print_certificate() {
     let sizes = statements
         .map(|text| certificate::size::unanimous_certificate(&text.replace("BODY", FIFTH_POWERS)).len());
     let megabytes = sizes.into_iter().fold(0, usize::max) as f64 / 1e6;
-    let title = "certificate of 10^12 values, largest of for, count, find";
+    let title = "certificate of 200 tasks, largest of for, count, find";
     print_row(title, [&format!("{megabytes:.3} MB"), "1 MB"], megabytes, 1.0);
 }
