@@ -142,7 +142,7 @@ impl<'s> Probe<'s> {
         let length = positions.end - positions.start;
         let points = length.clamp(QUARTERS, points_max).next_power_of_two();
         let spent_before = self.spent_units;
-        let mut totals = [0_u128; QUARTERS as usize];
+        let mut totals = [0_u128; 4];
         let mut units = 0;
         for round in 0..points / QUARTERS {
             for (quarter, total) in (0..).zip(&mut totals) {

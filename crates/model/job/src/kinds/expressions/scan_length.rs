@@ -129,7 +129,7 @@ impl ScanLength<'_> {
         for (at, token) in tokens.iter().enumerate() {
             match *token {
                 "(" if tested_depth > 0 || tokens[..at].last().is_some_and(|name| is_test(name)) => {
-                    tested_depth += 1
+                    tested_depth += 1;
                 }
                 ")" => tested_depth = tested_depth.saturating_sub(1),
                 _ if SLOW_WORDS.contains(token) => return ValueCost::High,

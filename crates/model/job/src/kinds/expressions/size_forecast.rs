@@ -90,11 +90,11 @@ impl ExpressionPlan {
         let mut size = SizeForecast::of_outcomes(request.header.is_some().into(), ANSWER_BYTES);
         let mut next = 0;
         while next < stretches.positions {
-            let span = stretches.starting_at(next);
+            let stretch = stretches.starting_at(next);
             let first_passes =
-                if request.summary.passes == ScanPasses::RunningSums { span.tasks() - 1 } else { 0 };
-            size += SizeForecast::of_outcomes(span.tasks() + first_passes, span_bytes(&span, sample));
-            next = if request.is_open || scan.is_far() { stretches.positions } else { span.last + 1 };
+                if request.summary.passes == ScanPasses::RunningSums { stretch.tasks() - 1 } else { 0 };
+            size += SizeForecast::of_outcomes(stretch.tasks() + first_passes, span_bytes(&stretch, sample));
+            next = if request.is_open || scan.is_far() { stretches.positions } else { stretch.last + 1 };
         }
         Some(size)
     }
