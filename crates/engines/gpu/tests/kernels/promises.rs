@@ -54,7 +54,10 @@ fn a_card_runs_what_is_promised() {
 
 #[test]
 fn a_forecast_names_what_keeps_a_statement_off_the_card() {
+    let amicable = "find n in 10^12..=10^12 + 10^5: let m = sigma(n) - n: m > n and sigma(m) == m + n";
     for (statement, words, points) in [
+        // A card could settle just over three quarters of these points.
+        (amicable, "`sigma` gets numbers that are too large", POINTS),
         ("find n in 500..=600: is_prime(3*2^n + 1)", "`^` gives a number of more than 127 bits", POINTS),
         // A card could settle most of these points one by one.
         ("find p in 900..=1200 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1", "`^` gives a number", 4),

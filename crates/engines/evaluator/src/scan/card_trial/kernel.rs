@@ -230,7 +230,7 @@ impl<'r> TrialKernel<'r> {
             Operation::Wide(
                 WideOperation::IsPrime | WideOperation::NextPrime | WideOperation::PreviousPrime,
             ) if *first > 2 => HandBack::Unproven(name),
-            _ if factors(operation) && *first > u64::MAX => HandBack::Factoring(name),
+            _ if is_factoring(operation) && *first > u64::MAX => HandBack::Factoring(name),
             _ => HandBack::NoValue(name),
         })
     }
@@ -249,7 +249,7 @@ impl<'r> TrialKernel<'r> {
         let bases =
             BASES[usize::from(bits > u64::from(u32::BITS)) + usize::from(bits > u64::from(u64::BITS))];
         let is_sieved = self.sieved.contains(&target);
-        if factors(operation) {
+        if is_factoring(operation) {
             let is_listed = is_sieved && bits <= u64::from(SIEVED_FACTOR_BITS);
             let turns = first.to_u64().filter(|_| !is_listed).map_or(0, trial_divisions);
             return self.take_turns(turns, HandBack::Factoring(name(operation)));
@@ -275,8 +275,12 @@ impl<'r> TrialKernel<'r> {
     }
 }
 
-fn factors(operation: Operation) -> bool {
-    matches!(operation, Operation::Call(function) if matches!(function.row().word_cost, WordCost::Factoring))
+pub(super) fn factors(function: Function) -> bool {
+    matches!(function.row().word_cost, WordCost::Factoring)
+}
+
+fn is_factoring(operation: Operation) -> bool {
+    matches!(operation, Operation::Call(function) if factors(function))
 }
 
 /// Trial division ends at the second largest prime factor, or at the square root of the largest.

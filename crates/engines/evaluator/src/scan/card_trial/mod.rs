@@ -7,14 +7,14 @@
 mod kernel;
 
 use arithmetic::control::Control;
-use expression::Scan;
+use expression::{Function, Scan};
 use job::{
     answers::Version,
     expressions::{CardExtent, CardLimit, ScanTask, point_names},
 };
 use wire::limits::WORK_UNITS_MAX;
 
-use self::kernel::{HandBack, TrialKernel};
+use self::kernel::{HandBack, TrialKernel, factors};
 pub use self::kernel::{KERNEL_TURNS_MAX, SIEVED_FACTOR_BITS};
 use super::{
     accelerator::BatchShape,
@@ -39,7 +39,7 @@ const RUNS_PER_RETURNED_MIN: usize = 5;
 const PLACE_STEPS: u64 = 1 << 17;
 /// A place ends after this many instructions in any case.
 const PLACE_STEPS_MAX: u64 = 1 << 20;
-/// The same before a task, which must not wait for the trial.
+/// A task waits for a trial only if a point is handed back within this many instructions.
 const TASK_STEPS_MAX: u64 = 1 << 11;
 /// The runs of a task with more points have at least [`RUN_POINTS`] points.
 const SHORT_TASK_POINTS_MAX: u128 = 1 << 12;
@@ -54,7 +54,7 @@ pub fn card_limit(scan: &Scan, positions: u128) -> Option<CardLimit> {
     let control = Control::default();
     let terms = scan.running.iter().flat_map(|running| &running.sums).map(|sum| &sum.terms);
     let limit = |(part, positions): (&Scan, u128)| {
-        let trial = ScanTrial::new(part, Version::NEWEST, PLACE_STEPS_MAX, &control)?;
+        let trial = ScanTrial::new(part, Version::NEWEST, &control)?;
         let mut failures: Vec<_> = places(positions).filter_map(|place| trial.at(place, positions)).collect();
         let extent = match failures.len() {
             0 => return None,
@@ -72,25 +72,28 @@ pub fn card_limit(scan: &Scan, positions: u128) -> Option<CardLimit> {
     [(scan, positions)].into_iter().chain(parts).filter_map(limit).min_by_key(|limit| limit.extent)
 }
 
-/// Returns whether a card should leave a short task to the cores, because [`card_limit`] gives it nothing of the scan. The
-/// card could settle most points of such a task one by one, while the cores do nearly all its work.
+/// Returns whether a card should leave a task to the cores, because [`card_limit`] gives it nothing of the scan.
+///
+/// A card finds that out by itself, except in two cases. It could settle most points of a short task one by one, while the
+/// cores do nearly all the work. And it could factor just enough numbers by trial division, far more slowly than the cores.
 #[must_use]
 pub fn is_beyond_cards(task: &ScanTask, control: &Control) -> bool {
     let is_short = task.last.saturating_sub(task.first) < SHORT_TASK_POINTS_MAX;
+    let is_named =
+        |function: &Function| factors(*function) && task.statement.text().contains(function.name());
     // The trial computes each constant from its text.
     let captured = task.requested.iter().flat_map(|part| &part.request.request().captured);
-    let has_all_texts = captured.flatten().next().is_none();
-    let Some(scan) = task.checked_scan().filter(|scan| is_short && has_all_texts && scan.running.is_none())
-    else {
-        return false;
+    let is_tried = (is_short || Function::ALL.iter().any(is_named)) && captured.flatten().next().is_none();
+    let is_beyond = |scan: &Scan| {
+        let trial = ScanTrial::new(scan, task.answers, control)?;
+        let positions = scan.positions()?;
+        trial.sample(task.first, positions, TASK_STEPS_MAX)?.returned.first()?;
+        // A card may take more turns than the trial allows.
+        let fails =
+            |place| trial.at(place, positions).is_some_and(|returned| returned.cause != HandBack::Turns);
+        Some(places(positions).all(fails))
     };
-    let Some((trial, positions)) =
-        ScanTrial::new(scan, task.answers, TASK_STEPS_MAX, control).zip(scan.positions())
-    else {
-        return false;
-    };
-    let is_beyond = |place| trial.at(place, positions).is_some_and(|returned| returned.cause.is_certain());
-    [task.first].into_iter().chain(places(positions)).all(is_beyond)
+    task.checked_scan().filter(|scan| is_tried && scan.running.is_none()).and_then(is_beyond) == Some(true)
 }
 
 fn places(positions: u128) -> impl Iterator<Item = u128> {
@@ -103,23 +106,35 @@ struct ReturnedPoint {
     cause: HandBack,
 }
 
+/// The runs that were tried at one place.
+#[derive(Default)]
+struct PlaceSample {
+    tried: usize,
+    /// A point of each run that a card would hand back.
+    returned: Vec<ReturnedPoint>,
+}
+
 struct ScanTrial<'s> {
     stage: Stage<'s>,
-    place_steps_max: u64,
 }
 
 impl<'s> ScanTrial<'s> {
     /// Returns `None` if the constants of the scan are refused.
-    fn new(scan: &'s Scan, answers: Version, place_steps_max: u64, control: &'s Control) -> Option<Self> {
+    fn new(scan: &'s Scan, answers: Version, control: &'s Control) -> Option<Self> {
         let rules = AnswerRules { agree_digits: AGREE_DIGITS, choices: Choices::of(answers), work: 1 };
         let setup = PointSetup { rules, point_units: WORK_UNITS_MAX, captured: &[], control };
         let evaluator = ComparedEvaluator::new(scan, setup, None).ok()?;
         let rules = StageRules { uses_routines: true, point_units: WORK_UNITS_MAX, control };
-        Some(Self { stage: Stage::new(scan, evaluator, rules), place_steps_max })
+        Some(Self { stage: Stage::new(scan, evaluator, rules) })
     }
 
     /// Tries the points from `place` on, and returns one of them if a card would hand back too many.
     fn at(&self, place: u128, positions: u128) -> Option<ReturnedPoint> {
+        let PlaceSample { tried, mut returned } = self.sample(place, positions, PLACE_STEPS_MAX)?;
+        (returned.len() * RUNS_PER_RETURNED_MIN > tried).then(|| returned.swap_remove(0))
+    }
+
+    fn sample(&self, place: u128, positions: u128, steps_max: u64) -> Option<PlaceSample> {
         let Stage { scan, evaluator, rules, .. } = &self.stage;
         let points = u64::from(RUN_POINTS) * PLACE_RUNS as u64;
         // A place near the end begins earlier.
@@ -136,34 +151,33 @@ impl<'s> ScanTrial<'s> {
         let routines = tiers.accelerated().iter().take_while(|routine| !routine.has_balls());
         let mut kernels: Vec<_> = routines.map(|routine| TrialKernel::new(routine, has_long_rows)).collect();
         let mut steps = 0;
-        let mut tried = 0;
-        let mut returned = Vec::new();
+        let mut sample = PlaceSample::default();
         for run in &runs {
-            if steps > PLACE_STEPS && tried >= RUNS_PER_RETURNED_MIN {
+            if steps > PLACE_STEPS && sample.tried >= RUNS_PER_RETURNED_MIN {
                 break;
             }
-            match self.first_returned(&mut kernels, run, &mut steps) {
+            match Self::first_returned(&mut kernels, run, &mut steps, steps_max) {
                 Some(ReturnedPoint { cause: HandBack::Unknown, .. }) => break,
-                point => returned.extend(point),
+                point => sample.returned.extend(point),
             }
-            tried += 1;
+            sample.tried += 1;
         }
-        (returned.len() * RUNS_PER_RETURNED_MIN > tried).then(|| returned.swap_remove(0))
+        Some(sample)
     }
 
     /// Returns the first point of `run` that the last kernel hands back, unless some kernel settles the whole run.
     fn first_returned(
-        &self,
         kernels: &mut [TrialKernel<'_>],
         run: &PointRun,
         steps: &mut u64,
+        steps_max: u64,
     ) -> Option<ReturnedPoint> {
         let point = |offset: u32| [run.outer.as_slice(), &[run.first + i128::from(offset)]].concat();
         let mut returned = ReturnedPoint { point: point(0), cause: HandBack::NoKernel };
         for kernel in kernels {
             kernel.begin_run(run);
             returned = (0..run.length).map(point).find_map(|point| {
-                let cause = kernel.evaluate(&point, steps, self.place_steps_max).err()?;
+                let cause = kernel.evaluate(&point, steps, steps_max).err()?;
                 Some(ReturnedPoint { point, cause })
             })?;
             // A wider kernel takes no fewer turns.
