@@ -106,7 +106,7 @@ impl<'s> BoundSearch<'s> {
         for form in expression.forms() {
             match form {
                 Form::Let { .. } | Form::If { .. } => {
-                    form.parts().into_iter().for_each(|part| self.visit(part))
+                    form.parts().into_iter().for_each(|part| self.visit(part));
                 }
                 Form::Apply { arguments, .. } => arguments.iter().for_each(|argument| self.visit(argument)),
                 _ => {}

@@ -70,7 +70,7 @@ struct BatchOnCpu<'b, 's> {
     tiers: &'b SummedTiers,
 }
 
-impl<'s> OrderedScanner<'s> {
+impl OrderedScanner<'_> {
     /// Returns `None` if the CPU must compute the task.
     pub(in crate::scan) fn sums_ahead(&self, accelerator: &impl Accelerator) -> Option<SumsAhead> {
         let is_accelerated =
