@@ -43,7 +43,7 @@ fn exact(operation: Operation, operands: &[Integer]) -> Option<Integer> {
     Some(match operation {
         Operation::Recall { .. } => unreachable!("these routines read no table"),
         Operation::Listed(_) => unreachable!("`factor_lists` tests these"),
-        Operation::NextCandidate { .. } => unreachable!("`prime_loops` tests these"),
+        Operation::NextCandidate { .. } => words::call(Function::NextPrime, &[first.to_i128()?])?.into(),
         Operation::Wide(_) => unreachable!("the tests of the card compare these with exact arithmetic"),
         Operation::Narrow => first,
         Operation::Negate => -first,
