@@ -72,11 +72,11 @@ pub(super) fn window_length(stride: Option<u128>, points: u32) -> u32 {
     short_stride(stride).map_or(0, |stride| (stride * points).div_ceil(2) + MARGIN + 2)
 }
 
-/// Returns the first and the last odd number of the window around `line` in `piece`. They are at least `least`.
-pub(super) fn window_ends(line: &NearbyLine, piece: &PointRun, least: i128) -> Option<RangeInclusive<u64>> {
+/// Returns the first and the last odd number of the window around `line` in `piece`. They are at least `floor`.
+pub(super) fn window_ends(line: &NearbyLine, piece: &PointRun, floor: i128) -> Option<RangeInclusive<u64>> {
     short_stride(line.stride(piece))?;
     let [low, high] = line.ends(piece, 0, piece.length)?;
-    let first = u64::try_from(low.checked_sub(MARGIN.into())?.max(least)).ok()? | 1;
+    let first = u64::try_from(low.checked_sub(MARGIN.into())?.max(floor)).ok()? | 1;
     let last = u64::try_from(high.checked_add(MARGIN.into())?.min(u64::MAX.into())).ok()? | 1;
     (first < last).then_some(first..=last)
 }

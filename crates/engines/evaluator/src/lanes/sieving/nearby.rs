@@ -141,9 +141,9 @@ impl NearbyWindow {
 
 /// Returns the odd numbers from `margin` below the first end to `margin` above the second, as far as a window can hold
 /// them. They fill whole words of a window.
-fn odd_terms([least, greatest]: [i128; 2], margin: u64) -> Option<Terms> {
-    let first = u64::try_from(least.checked_sub(margin.into())?.max(3)).ok()? | 1;
-    let last = u64::try_from(greatest.checked_add(margin.into())?.min(u64::MAX.into())).ok()?;
+fn odd_terms([low, high]: [i128; 2], margin: u64) -> Option<Terms> {
+    let first = u64::try_from(low.checked_sub(margin.into())?.max(3)).ok()? | 1;
+    let last = u64::try_from(high.checked_add(margin.into())?.min(u64::MAX.into())).ok()?;
     let wanted = (last.checked_sub(first)? / 2 + 1).next_multiple_of(u64::BITS.into());
     let length = wanted.min((u64::MAX - first) / 2 + 1);
     Some(Terms { first, step: 2, length: usize::try_from(length).ok()? })
@@ -196,12 +196,12 @@ impl NearbyLanes<'_> {
         with_newer_instructions(|| {
             self.selected.for_each(|lane| {
                 let base = u64::try_from(two_limbs(&bases, lane)).ok();
-                match base.and_then(|base| mask.next(window, latest.get(lane).cast_unsigned(), base)) {
-                    Some(candidate) => results[lane].set(candidate.cast_signed()),
-                    None => {
-                        memory.insert(unanswered, lane);
-                        has_missed = true;
-                    }
+                let latest = latest.get(lane).cast_unsigned();
+                if let Some(candidate) = base.and_then(|base| mask.next(window, latest, base)) {
+                    results[lane].set(candidate.cast_signed());
+                } else {
+                    memory.insert(unanswered, lane);
+                    has_missed = true;
                 }
             });
         });

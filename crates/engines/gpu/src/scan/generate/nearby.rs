@@ -19,7 +19,7 @@ impl ShaderWriter {
         operands: &[ShaderInteger],
         site: NearbySite,
     ) -> Option<ShaderInteger> {
-        let side = match operation {
+        let direction = match operation {
             Operation::IsPrime => return Some(self.nearby_primality(&operands[0], site)),
             Operation::Call(Function::NextPrime) | Operation::NextCandidate { .. } => PrimeSide::Above,
             Operation::Call(Function::PreviousPrime) => PrimeSide::Below,
@@ -34,11 +34,11 @@ impl ShaderWriter {
                     format!("candidate_gap({number}u, {n}, {base}, {}u)", i32::from(factor).cast_unsigned())
                 }
                 (NearbySite::Window(number), _) => {
-                    format!("window_gap({number}u, {n}, {})", side == PrimeSide::Above)
+                    format!("window_gap({number}u, {n}, {})", direction == PrimeSide::Above)
                 }
             })
         };
-        Some(self.prime_after_gap(&operands[0], side, PrimeReach::Word, gap))
+        Some(self.prime_after_gap(&operands[0], direction, PrimeReach::Word, gap))
     }
 
     fn nearby_primality(&mut self, argument: &ShaderInteger, site: NearbySite) -> ShaderInteger {
