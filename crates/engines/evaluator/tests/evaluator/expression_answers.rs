@@ -390,7 +390,8 @@ fn a_range_inside_one_expression_gets_a_single_answer() {
     assert!(
         answer_text("for n in -1..=1: 1/n < 2").starts_with("refused: at n = 0: `1 / 0` divides by zero")
     );
-    assert_eq!(kind("for n in 1..=10^9: n == n"), RefusalKind::Work);
+    assert_eq!(kind("for n in 1..=5*10^7: n == n"), RefusalKind::Work);
+    assert!(matches!(ask("for n in 1..=10^9: n == n"), Answer::Needs(_)));
 }
 
 #[test]
