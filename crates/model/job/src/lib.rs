@@ -7,6 +7,7 @@
 
 pub mod answers;
 pub mod capability;
+pub mod card_limit;
 pub mod drill;
 mod failure;
 mod file;

@@ -1,4 +1,5 @@
-//! Answers a `for` over one range as a single line of a batch. No plan puts one there, but its outcome is defined.
+//! Answers a `for` over one range as a single line of a batch. A plan puts only long ones there, which
+//! [are requested](super::long_scan) instead, but the outcome of any other is defined too.
 
 use arithmetic::control::Control;
 use expression::{RangeStatement, Scan};

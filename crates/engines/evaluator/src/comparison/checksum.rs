@@ -2,36 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use expression::Scan;
 use reference::{Evaluation, Traced, Value};
 use rug::Rational;
 
 use super::{
     subject::{Contribution, FastPoint, PlainPoint, Subject},
-    written::{Loop, PRECISION_BITS},
+    written::{BoundedLoop, Loop, PRECISION_BITS},
 };
 use crate::{
     ball::size_word,
-    checksum::{RealBounds, Side},
+    checksum::Side,
     routine::{FoldedChecksum, NEARNESS_SCALE, SideRule},
 };
-
-/// The loop of a scan with real bounds, after its rewrites. A definition may hide a bound in the user's text.
-#[derive(Debug)]
-pub(super) struct BoundedLoop {
-    rewritten: Loop,
-    bounds: RealBounds,
-}
-
-impl BoundedLoop {
-    pub(super) fn of(scan: &Scan) -> Option<Self> {
-        scan.without_real_bounds()?;
-        let copy = scan.clone();
-        let bounds = RealBounds::of(&copy);
-        // The move keeps the addresses of the steps.
-        Some(Self { rewritten: Loop { header: copy.header, body: copy.body, ..Loop::of_scan(scan) }, bounds })
-    }
-}
 
 impl Subject {
     /// Returns the [checksum](FoldedChecksum) that the point must have. Returns `None` if that takes the digits of a side.

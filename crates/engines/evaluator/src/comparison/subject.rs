@@ -10,9 +10,8 @@ use rug::Integer;
 
 use super::{
     allowance::POINT_UNITS_MAX,
-    checksum::BoundedLoop,
     task::{Comparison, Sample},
-    written::{BodyRole, Loop},
+    written::{BodyRole, BoundedLoop, Loop},
 };
 use crate::routine::SideRule;
 

@@ -13,7 +13,7 @@ use job::expressions::{ScanTask, ScanValue};
 use reference::{Evaluation, Value};
 use rug::{Integer, Rational};
 
-use crate::values::fixed::from_bytes;
+use crate::{checksum::RealBounds, values::fixed::from_bytes};
 
 /// The precision with which the reference evaluates a point.
 pub(super) const PRECISION_BITS: u32 = 256;
@@ -169,4 +169,21 @@ pub(super) fn value_of(value: &ScanValue) -> Value {
     let exponent = i32::try_from(value.exponent).unwrap_or(0);
     let [low, high] = [low, high].map(|end| Interval::of_rational(PRECISION_BITS, &end));
     Interval { low: low.low << exponent, high: high.high << exponent }.into()
+}
+
+/// The loop of a scan with real bounds, after its rewrites. A definition may hide a bound in the user's text.
+#[derive(Debug)]
+pub(super) struct BoundedLoop {
+    pub(super) rewritten: Loop,
+    pub(super) bounds: RealBounds,
+}
+
+impl BoundedLoop {
+    pub(super) fn of(scan: &Scan) -> Option<Self> {
+        scan.without_real_bounds()?;
+        let copy = scan.clone();
+        let bounds = RealBounds::of(&copy);
+        // The move keeps the addresses of the steps.
+        Some(Self { rewritten: Loop { header: copy.header, body: copy.body, ..Loop::of_scan(scan) }, bounds })
+    }
 }

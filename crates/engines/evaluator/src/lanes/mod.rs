@@ -29,6 +29,7 @@ mod sieving;
 mod tables;
 mod vector;
 mod wide;
+mod wide_operations;
 
 use std::{
     ops::RangeInclusive,

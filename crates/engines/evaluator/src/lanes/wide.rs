@@ -7,8 +7,6 @@
 //! - A power is computed from the highest exponent bit down, so every intermediate value is a lower power of the base.
 //!   If the result fits, every intermediate value does.
 
-mod operations;
-
 use expression::BinaryOperator;
 use rug::{
     Integer,
@@ -44,11 +42,11 @@ impl FourLimbs {
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
-    fn of_i128(value: i128) -> Self {
+    pub(super) fn of_i128(value: i128) -> Self {
         Self([0, 64, 127, 127].map(|shift| (value >> shift).cast_unsigned() as u64))
     }
 
-    fn to_i128(self) -> Option<i128> {
+    pub(super) fn to_i128(self) -> Option<i128> {
         self.fits(RegisterWidth::I128)
             .then(|| i128::from(self.0[1].cast_signed()) << 64 | i128::from(self.0[0]))
     }

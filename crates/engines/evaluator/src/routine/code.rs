@@ -5,9 +5,8 @@ use job::expressions::Coverage;
 use rug::Integer;
 
 use super::{
-    ChecksumKind, EntryPart, WideOperation,
+    ChecksumKind, EntryPart,
     bounds::{IntegerBounds, RegisterWidth},
-    stretch_bounds::StretchBound,
 };
 use crate::{ball::INTEGER_BITS, words::FactorList};
 
@@ -145,6 +144,43 @@ pub enum Operation {
         read: u16,
         part: EntryPart,
     },
+}
+
+/// An operation that goes beyond [`crate::words`]. Only a [wide routine](Routine::is_wide) has one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum WideOperation {
+    /// From [`PROVEN_END`](crate::words::PROVEN_END) on, it defers a number unless a divisor or the base 2 shows that it is
+    /// composite.
+    IsPrime,
+    /// False only for a number that fails the strong test to the base 2, or that is below 2^64 and not prime. True for
+    /// every prime.
+    MayBePrime,
+    /// The operand fits 128 bits. Defers unless it and the result are below [`PROVEN_END`](crate::words::PROVEN_END).
+    NextPrime,
+    /// Likewise.
+    PreviousPrime,
+    /// Defers where the exponent is negative or the modulus is not positive.
+    PowMod,
+    /// `fib(n) % m`, likewise.
+    FibonacciModulo,
+}
+
+/// Two registers that no instruction writes. They keep their values throughout a run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StretchBound {
+    /// A number below the first is less than the bound, and one above the second is greater.
+    pub ends: [Register; 2],
+    /// The ends count units of 2 to the minus this. If it is 0, only integers are compared with them.
+    pub(super) scale_bits: u32,
+    pub(super) code: BoundCode,
+}
+
+/// Computes the ball of a bound. Its first registers hold the variables.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct BoundCode {
+    pub(super) code: Vec<Instruction>,
+    pub(super) registers: Vec<IntegerBounds>,
+    pub(super) ball: Operand,
 }
 
 /// The entry of a table of loops. The routine that fills the table yields it packed into one number.

@@ -24,13 +24,11 @@ pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
     code::{
         BallOperation, FACTORIAL_ARGUMENT_MAX, INPUT_BITS_MAX, Instruction, Operand, Operation, Register,
-        Routine, RoutineGate,
+        Routine, RoutineGate, StretchBound, WideOperation,
     },
     linear::{LinearArgument, Progression, SievedCall},
     nearby::{NearbyCall, NearbyLine},
     points::{PointRun, PointTotals},
-    stretch_bounds::StretchBound,
-    wide::WideOperation,
 };
 pub(crate) use self::{
     code::{LISTED_VALUES_MAX, PackedEntry},

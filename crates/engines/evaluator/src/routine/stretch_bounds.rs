@@ -8,7 +8,7 @@ use rug::{Float, Integer, Rational, float::Round};
 
 use super::{
     bounds::IntegerBounds,
-    code::{BallOperation, Instruction, Operand, Operation, Register, Routine},
+    code::{BallOperation, BoundCode, Instruction, Operand, Operation, Routine, StretchBound},
     inference,
     points::PointRun,
 };
@@ -18,24 +18,6 @@ use crate::ball::Ball;
 const STRETCH_SHARE: u128 = 256;
 /// A run near 0 may still have this many points.
 const STRETCH_POINTS_MIN: u32 = 8;
-
-/// Two registers that no instruction writes. They keep their values throughout a run.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StretchBound {
-    /// A number below the first is less than the bound, and one above the second is greater.
-    pub ends: [Register; 2],
-    /// The ends count units of 2 to the minus this. If it is 0, only integers are compared with them.
-    pub(super) scale_bits: u32,
-    pub(super) code: BoundCode,
-}
-
-/// Computes the ball of a bound. Its first registers hold the variables.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct BoundCode {
-    pub(super) code: Vec<Instruction>,
-    pub(super) registers: Vec<IntegerBounds>,
-    pub(super) ball: Operand,
-}
 
 /// The values that each register takes in a run. That of a ball has one value, its bits.
 struct RunValues<'c> {

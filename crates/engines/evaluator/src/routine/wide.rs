@@ -1,4 +1,4 @@
-//! Defines the operations that go beyond [`crate::words`]: primes from 2^64 on, and moduli of more than 128 bits.
+//! Computes the operations that go beyond [`crate::words`]: primes from 2^64 on, and moduli of more than 128 bits.
 //!
 //! Only a *wide* routine has them. They make a kernel larger, and exact arithmetic charges far more for them. So a scan
 //! gets a wide routine last, unless its numbers are known to need one.
@@ -6,31 +6,13 @@
 use expression::Function;
 use rug::{Assign, Integer};
 
-use super::code::{Instruction, Operation, Routine};
+use super::code::{Instruction, Operation, Routine, WideOperation};
 use crate::words;
 
 /// Wide operations of this weight take about as many lines of a kernel as all its other code may.
 const KERNEL_WEIGHT_MAX: u32 = 400;
 /// The weight of the tests for smaller numbers, which each test of primality has too.
 const WORD_TEST_WEIGHT: u32 = 32;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum WideOperation {
-    /// From [`PROVEN_END`](words::PROVEN_END) on, it defers a number unless a divisor or the base 2 shows that it is
-    /// composite.
-    IsPrime,
-    /// False only for a number that fails the strong test to the base 2, or that is below 2^64 and not prime. True for
-    /// every prime.
-    MayBePrime,
-    /// The operand fits 128 bits. Defers unless it and the result are below [`PROVEN_END`](words::PROVEN_END).
-    NextPrime,
-    /// Likewise.
-    PreviousPrime,
-    /// Defers where the exponent is negative or the modulus is not positive.
-    PowMod,
-    /// `fib(n) % m`, likewise.
-    FibonacciModulo,
-}
 
 impl WideOperation {
     /// Returns the result, or `None` if the point is deferred. An operation with fewer operands has its last one repeated.

@@ -1,8 +1,11 @@
 //! Defines what a GPU offers to a scan.
 
+mod summed;
+
 use arithmetic::control::Cancelled;
 
-use super::{summed::SumsAccelerator, wrapped::WrappedRows};
+pub use self::summed::{BatchSum, SummedBatch, SummedOnCpu, SummedReports, SumsAccelerator};
+use super::wrapped::WrappedRows;
 use crate::routine::{PointRun, PointTotals, Routine};
 
 /// A device that runs routines, and leaves the rest to the CPU.

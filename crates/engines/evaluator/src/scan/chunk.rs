@@ -8,6 +8,8 @@ use crate::{
     comparison::ComparedEvaluator, points::point::Untested, routine::PointRun, values::fixed::FixedValue,
 };
 
+const CHUNK_POINTS_MAX: u32 = 1 << 18;
+
 #[derive(Clone, Copy)]
 pub(super) struct ChunkScanner<'s> {
     pub(super) goal: Goal,
@@ -130,4 +132,31 @@ pub(super) fn first_points(runs: &[PointRun], mut count: u32) -> Vec<PointRun> {
         (length > 0).then(|| PointRun { length, ..run.clone() })
     });
     shortened.collect()
+}
+
+pub(super) fn chunk_points_max(tiers: &RoutineTiers) -> u32 {
+    tiers.sieved_points().map_or(CHUNK_POINTS_MAX, |points| *points.end())
+}
+
+/// Regroups the points into chunks of `chunk_points`.
+pub(super) fn in_chunks(runs: Vec<PointRun>, chunk_points: u64) -> Vec<Vec<PointRun>> {
+    let chunk_points = u32::try_from(chunk_points).unwrap_or(CHUNK_POINTS_MAX).max(1);
+    let mut chunks = Vec::new();
+    let mut chunk = Vec::new();
+    let mut room = chunk_points;
+    for mut run in runs {
+        while run.length > room {
+            if room > 0 {
+                chunk.push(PointRun { length: room, ..run.clone() });
+                run.first += i128::from(room);
+                run.length -= room;
+            }
+            chunks.push(std::mem::take(&mut chunk));
+            room = chunk_points;
+        }
+        room -= run.length;
+        chunk.push(run);
+    }
+    chunks.push(chunk);
+    chunks
 }

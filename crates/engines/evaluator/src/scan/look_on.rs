@@ -21,8 +21,7 @@ use wire::limits::LOOK_ON_UNITS_MAX;
 
 use super::{
     accelerator::BatchShape,
-    chunk::{PointCursor, points_in},
-    scanner::in_chunks,
+    chunk::{PointCursor, in_chunks, points_in},
     stage::{Stage, StageRules},
     walk::{PointRow, PointWalk},
 };

@@ -16,7 +16,6 @@ mod running;
 mod scanner;
 mod split;
 mod stage;
-mod summed;
 mod tables;
 mod terms;
 mod tiers;
@@ -29,10 +28,12 @@ use expression::{Scan, Table};
 use job::expressions::{BlockEnd, CarriedValue, ComparedPlace, Difference, ScanTask, ScannedBlock};
 
 pub use self::{
-    accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
+    accelerator::{
+        Accelerator, BatchShape, BatchSum, CpuOnly, PointRunReport, SummedBatch, SummedOnCpu, SummedReports,
+        SumsAccelerator,
+    },
     card_trial::{KERNEL_TURNS_MAX, SIEVED_FACTOR_BITS, card_limit, is_beyond_cards},
     history::answer_range,
-    summed::{BatchSum, SummedBatch, SummedOnCpu, SummedReports, SumsAccelerator},
     wrapped::WrappedRows,
 };
 pub use crate::cache::ScanCache;

@@ -4,9 +4,8 @@ use arithmetic::control::Cancelled;
 
 use super::{
     accelerator::{Accelerator, PointRunReport},
-    chunk::ChunkScanner,
+    chunk::{ChunkScanner, chunk_points_max, in_chunks},
     part::ScanPart,
-    scanner::{chunk_points_max, in_chunks},
     split::SplitRuns,
     wrapped::WrappedRows,
 };

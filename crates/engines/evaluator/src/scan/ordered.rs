@@ -31,14 +31,13 @@ use rug::Rational;
 use self::accelerated::SumsAhead;
 use super::{
     accelerator::{Accelerator, BatchShape},
-    chunk::{ChunkScanner, PointCursor, first_points, points_in},
+    chunk::{ChunkScanner, PointCursor, first_points, in_chunks, points_in},
     enclosed_sums::{RowSums, SumStretch},
     history,
     lazy_sums::{LazySums, SumSources, too_many_terms},
     part::ScanPart,
     plain_sums::PlainSums,
     running::{SumLimits, SumTerms, TermColumn},
-    scanner::in_chunks,
     stage::{FilteredStage, PassingPoints, Stage},
     terms::{TermRules, TermRun},
     walk::{PointRow, PointWalk},

@@ -18,7 +18,7 @@ use rug::Integer;
 
 use super::{
     accelerator::{Accelerator, BatchShape, PointRunReport},
-    chunk::{ChunkScanner, points_in},
+    chunk::{ChunkScanner, chunk_points_max, in_chunks, points_in},
     offload::{Offload, with_listed_hits},
     part::ScanPart,
     stage::rounded_outwards,
@@ -40,7 +40,6 @@ const FIRST_CHUNK_POINTS: u32 = 8;
 const LANE_CHUNK_POINTS_MIN: u32 = 128;
 /// A short batch is not split into smaller chunks than this, since a loop ends each chunk with mostly idle lanes.
 const SPLIT_POINTS_MIN: u32 = 1 << 12;
-const CHUNK_POINTS_MAX: u32 = 1 << 18;
 /// Bounds the memory of a batch whose rows are short.
 const CHUNK_RUNS_MAX: usize = 1 << 10;
 /// Chunks grow while a batch takes less than this.
@@ -476,31 +475,4 @@ pub(super) fn report_progress(positions: &RangeInclusive<u128>, position: u128, 
     let done = Integer::from(position - positions.start());
     let all = Integer::from(positions.end() - positions.start()) + 1_u32;
     control.set_permille((done * 1000_u32 / all).to_u16().unwrap_or(1000));
-}
-
-pub(super) fn chunk_points_max(tiers: &RoutineTiers) -> u32 {
-    tiers.sieved_points().map_or(CHUNK_POINTS_MAX, |points| *points.end())
-}
-
-/// Regroups the points into chunks of `chunk_points`.
-pub(super) fn in_chunks(runs: Vec<PointRun>, chunk_points: u64) -> Vec<Vec<PointRun>> {
-    let chunk_points = u32::try_from(chunk_points).unwrap_or(CHUNK_POINTS_MAX).max(1);
-    let mut chunks = Vec::new();
-    let mut chunk = Vec::new();
-    let mut room = chunk_points;
-    for mut run in runs {
-        while run.length > room {
-            if room > 0 {
-                chunk.push(PointRun { length: room, ..run.clone() });
-                run.first += i128::from(room);
-                run.length -= room;
-            }
-            chunks.push(std::mem::take(&mut chunk));
-            room = chunk_points;
-        }
-        room -= run.length;
-        chunk.push(run);
-    }
-    chunks.push(chunk);
-    chunks
 }

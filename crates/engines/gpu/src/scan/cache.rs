@@ -8,6 +8,7 @@ use std::{
 use evaluator::routine::Routine;
 
 use super::{
+    KERNEL_NAME,
     columns::CardColumns,
     generate::{LaneSchedule, ScanShader},
     layout::RunForm,
@@ -16,8 +17,6 @@ use super::{
 };
 use crate::{device::Device, fault::GpuError};
 
-/// The name of every generated kernel in messages.
-pub(crate) const KERNEL_NAME: &str = "scan";
 const ROUTINES_MAX: usize = 64;
 
 #[derive(Debug)]

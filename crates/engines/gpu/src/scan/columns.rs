@@ -12,7 +12,7 @@ use std::{
 use evaluator::routine::{IntegerBounds, PointRun};
 use rug::Integer;
 
-use super::{cache::KERNEL_NAME, layout::bits_of};
+use super::{KERNEL_NAME, layout::bits_of};
 use crate::{
     device::{Device, DispatchSetup, SENTINEL},
     fault::GpuError,
@@ -27,22 +27,6 @@ pub(super) const COLUMN_LIMBS_MAX: usize = 6;
 pub(super) const SUMMED_RUN_POINTS_MAX: u32 = 1 << 16;
 
 const PREFIX: &str = include_str!("../../../../../shaders/scan/prefix.wgsl");
-
-/// What a kernel does with columns.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ColumnUse {
-    pub access: ColumnAccess,
-    /// The limbs of each value, which is in two's complement.
-    pub limbs: usize,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ColumnAccess {
-    /// It writes the term of each point, or 0.
-    Terms,
-    /// It reads a column for each input of its routine.
-    Sums,
-}
 
 /// Where the points of a dispatch have their values.
 #[derive(Debug, Clone, Copy)]

@@ -16,8 +16,9 @@ use evaluator::{
 use expression::Goal;
 
 use super::{
+    KERNEL_NAME,
     budget::{StepBudget, WORKGROUP_STEPS_MAX},
-    cache::{KERNEL_NAME, ScanKernel},
+    cache::ScanKernel,
     columns::ColumnPlaces,
     generate::LaneSchedule,
     layout::{CUT_SHORT, NO_STOP, PieceReport, PieceValue},

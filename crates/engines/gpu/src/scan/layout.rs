@@ -10,10 +10,7 @@ use expression::Goal;
 use job::expressions::Coverage;
 use rug::{Integer, integer::Order};
 
-use super::{
-    columns::{ColumnAccess, ColumnUse},
-    sieve::SievePlan,
-};
+use super::sieve::SievePlan;
 
 pub(super) const RUN_POINTS_MAX: u32 = 1 << 22;
 /// No piece has more points.
@@ -31,6 +28,22 @@ const REPORT_TRAILER_WORDS: usize = 2;
 const LONG_ROW_POINTS_MIN: u64 = 1 << 10;
 /// The host's work for a longer row is negligible.
 const WRAPPED_ROW_POINTS_MAX: u64 = 1 << 18;
+
+/// What a kernel does with [columns](super::columns).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ColumnUse {
+    pub access: ColumnAccess,
+    /// The limbs of each value, which is in two's complement.
+    pub limbs: usize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ColumnAccess {
+    /// It writes the term of each point, or 0.
+    Terms,
+    /// It reads a column for each input of its routine.
+    Sums,
+}
 
 /// What a kernel may assume about its runs.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -61,12 +61,15 @@ mod windows;
 
 pub use self::{
     accelerator::GpuAccelerator,
-    columns::{ColumnAccess, ColumnUse, prefix_source},
+    columns::prefix_source,
     generate::{LaneSchedule, ScanShader},
-    layout::RunForm,
+    layout::{ColumnAccess, ColumnUse, RunForm},
 };
 pub(crate) use self::{
-    cache::{KERNEL_NAME, ScanKernels},
+    cache::ScanKernels,
     history::answer_range,
     task::{DifferingStatements, resume_scan},
 };
+
+/// The name of every generated kernel in messages.
+pub(crate) const KERNEL_NAME: &str = "scan";

@@ -15,10 +15,10 @@ use super::{
     accelerator::GpuAccelerator,
     cache::ScanKernel,
     columns::{
-        COLUMN_LIMBS_MAX, COLUMN_WORDS_MAX, ColumnAccess, ColumnPlaces, ColumnUse, PrefixRun,
-        SUMMED_RUN_POINTS_MAX, column_value, value_bounds,
+        COLUMN_LIMBS_MAX, COLUMN_WORDS_MAX, ColumnPlaces, PrefixRun, SUMMED_RUN_POINTS_MAX, column_value,
+        value_bounds,
     },
-    layout::{RunForm, term_bounds},
+    layout::{ColumnAccess, ColumnUse, RunForm, term_bounds},
     sizing::points_of,
 };
 use crate::fault::GpuError;

@@ -101,7 +101,9 @@ fn lines_of_wide_strides_match_exact_arithmetic() {
 
 #[test]
 fn tests_without_a_sieve_take_numbers_of_up_to_255_bits() {
-    let statement = "find d in 0..=252, n in -2^20..=2^20: count(k in 0..1: is_prime(2^d + n + k)) == 1";
+    // The loop has one turn. Its argument seems to leave every line, so it gets no window.
+    let statement =
+        "find d in 0..=252, n in -2^20..=2^20: count(k in 0..=(n*n - n) % 2: is_prime(2^d + n + k*n)) == 1";
     let statement = BoxStatement::new(statement, Version::NEWEST, LaneSchedule::Strided);
     let mut runs: Vec<_> = [0, 32, 64, 67, 81].map(|exponent| run(&[exponent], -100, 200)).into();
     // The nearest primes are 2^127 - 1 and 2^127 + 29, 2^128 - 159 and 2^128 + 51, and 2^252 - 129 and 2^252 + 421.

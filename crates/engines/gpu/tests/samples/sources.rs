@@ -22,6 +22,7 @@ pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
         "count(n in 1..=2^50: is_prime(n) and is_prime(6*n + 1) and (2^n + fib(n)) % n^2 < next_prime(n))",
         "sum(n in -2^70..=2^70: omega(3*n) + kronecker(n, n + 9) * iroot(n, 3) + valuation(n, 6) + ilog(n, 7) + n^3)",
         "find n in 2^64..=2^65: is_prime(n) and powmod(2, n, n^2) + powmod(n, n, n^2) > fib(n) % n^2",
+        "find n in 2..=2^40: exists(p in 2..=n: is_prime(p) and is_prime(2*n - p) and next_prime(2*n - p) > 2*n)",
     ];
     let tasks = statements.map(whole_task).into_iter().chain((0..random).map(|seed| random_task(seed, 40)));
     let widest = |task: job::expressions::ScanTask| scan::routines(&task, task.first..=task.last).pop();

@@ -41,6 +41,7 @@ use super::{
 use crate::{
     answers::Version,
     capability::{Capability, Need},
+    card_limit::CardTrial,
     failure::FailedItem,
     file::{JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter},
     policy::{AuditMethod, Policy, TaskMethods},
@@ -305,6 +306,11 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
     /// Says why some tasks have no kernel, in words that follow `since`. `None` if nothing but their size can be the reason.
     fn kernel_obstacle(&self) -> Option<String> {
         (!self.has_kernel()).then(|| "no kernel computes a job of this kind".to_owned())
+    }
+
+    /// Like [`TaskList::kernel_obstacle`], if `trial` finds that the numbers of all tasks keep them from a card.
+    fn tried_obstacle(&self, _trial: CardTrial) -> Option<String> {
+        None
     }
 
     /// Returns the items of a task that have failed, by its accepted outcome. The report counts them and names the

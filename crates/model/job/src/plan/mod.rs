@@ -19,7 +19,7 @@ use wire::{
 
 use crate::{
     answers::Version,
-    expressions::{CardTrial, ExpressionPlan},
+    card_limit::CardTrial,
     failure::FailedItem,
     file::JobFileErrors,
     kinds::{
@@ -300,7 +300,7 @@ impl Plan {
     /// Like [`Plan::kernel_obstacle`], if the numbers of the job's statements keep them all from a card.
     #[must_use]
     pub fn tried_obstacle(&self) -> Option<String> {
-        self.task_list::<ExpressionPlan>()?.tried_obstacle(self.card_trial?)
+        self.tasks.tried_obstacle(self.card_trial?)
     }
 
     /// Describes the whole job for display.

@@ -15,7 +15,7 @@ use crate::{
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::{Bounded, RoutineBuilder},
-        stretch_bounds::{BoundCode, StretchBound},
+        code::{BoundCode, StretchBound},
     },
 };
 

@@ -10,7 +10,8 @@ use arithmetic::control::Control;
 use expression::{Function, Scan};
 use job::{
     answers::Version,
-    expressions::{CardExtent, CardLimit, ScanTask, point_names},
+    card_limit::{CardExtent, CardLimit},
+    expressions::{ScanTask, point_names},
 };
 use wire::limits::WORK_UNITS_MAX;
 

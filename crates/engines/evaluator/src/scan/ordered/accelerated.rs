@@ -15,7 +15,10 @@ use crate::{
     points::point::{Carried, Untested},
     routine::{PointRun, Routine},
     scan::{
-        accelerator::{Accelerator, BatchShape, PointRunReport},
+        accelerator::{
+            Accelerator, BatchShape, BatchSum, PointRunReport, SummedBatch, SummedOnCpu, SummedReports,
+            SumsAccelerator,
+        },
         chunk::ChunkScanner,
         lazy_sums::LazySums,
         offload::{Offload, report_of, too_many_deferred, with_listed_hits},
@@ -23,7 +26,6 @@ use crate::{
         running::SumTerms,
         split::SplitRuns,
         stage::Stage,
-        summed::{BatchSum, SummedBatch, SummedOnCpu, SummedReports, SumsAccelerator},
         tiers::RoutineTiers,
         walk::PointWalk,
     },

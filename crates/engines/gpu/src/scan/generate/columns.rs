@@ -11,8 +11,8 @@ use super::{
 use crate::{
     device::COLUMNS_BINDING,
     scan::{
-        columns::{ColumnAccess, ColumnUse, value_bounds},
-        layout::ScanLayout,
+        columns::value_bounds,
+        layout::{ColumnAccess, ColumnUse, ScanLayout},
     },
 };
 

@@ -8,7 +8,10 @@ use super::{
     plan::ExpressionPlan,
     split::{SplitUnit, UnitKind},
 };
-use crate::file::quoted;
+use crate::{
+    card_limit::{CardExtent, CardLimit, CardTrial},
+    file::quoted,
+};
 
 /// A result looks among so many statements for one without a kernel.
 const OBSTACLE_STATEMENTS_MAX: usize = 64;
@@ -16,26 +19,6 @@ const OBSTACLE_STATEMENTS_MAX: usize = 64;
 const TRIED_STATEMENTS_MAX: usize = 10;
 /// A search without an end is tried at this many positions.
 const OPEN_POSITIONS: u128 = 1 << 24;
-
-/// Tries the first positions of a scan that has a kernel. Only the evaluator can, so its caller passes this function in.
-pub type CardTrial = fn(&Scan, u128) -> Option<CardLimit>;
-
-/// What keeps points of a scan from a card, although the scan has a kernel.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CardLimit {
-    pub extent: CardExtent,
-    /// The words that follow `since`.
-    pub cause: String,
-}
-
-/// How much of a scan a card computes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum CardExtent {
-    Nothing,
-    /// Too little for a promise.
-    Part,
-    Most,
-}
 
 /// How the workers will compute one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -80,8 +63,7 @@ impl ExpressionPlan {
 
     /// Names the first statement that `trial` keeps from a card, with the reason. Returns `None` if a card may compute any
     /// statement of the job.
-    #[must_use]
-    pub fn tried_obstacle(&self, trial: CardTrial) -> Option<String> {
+    pub(super) fn first_tried_obstacle(&self, trial: CardTrial) -> Option<String> {
         let (first, others) = self.forecasts(TRIED_STATEMENTS_MAX, trial);
         let has_card = others > 0 || first.iter().any(|forecast| forecast.gpu);
         first

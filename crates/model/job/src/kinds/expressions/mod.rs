@@ -65,7 +65,7 @@ pub(crate) use answer::{decode_all_true, encode_all_true};
 pub use batch::Batch;
 pub use coverage::{AnswerNote, Coverage, HeaderCoverage};
 pub use difference::{ComparedPlace, ComparedRun, Difference};
-pub use forecast::{CardExtent, CardLimit, CardTrial, StatementForecast};
+pub use forecast::StatementForecast;
 pub use history::{RangeAnswer, RangeBody, RangeTask};
 pub use inline::InlineChecks;
 pub use known_scan::{KnownScan, KnownScanJoin};

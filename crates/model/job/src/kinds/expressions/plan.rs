@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     answers::Version,
+    card_limit::CardTrial,
     file::{JobFaults, JobFileErrors, quoted},
     kinds::{
         Outcome, Task,
@@ -243,6 +244,10 @@ impl TaskList for ExpressionPlan {
 
     fn kernel_obstacle(&self) -> Option<String> {
         self.first_kernel_obstacle()
+    }
+
+    fn tried_obstacle(&self, trial: CardTrial) -> Option<String> {
+        self.first_tried_obstacle(trial)
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {

@@ -2,7 +2,7 @@
 
 use arithmetic::control::Cancelled;
 
-use super::accelerator::{BatchShape, PointRunReport};
+use super::{BatchShape, PointRunReport};
 use crate::routine::{PointRun, Routine};
 
 /// The part of an accelerator that adds up running sums.

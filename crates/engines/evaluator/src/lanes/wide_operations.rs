@@ -1,14 +1,11 @@
 //! Runs the [wide operations](WideOperation), lane by lane.
 
-use super::FourLimbs;
-use crate::{
-    lanes::{code::ScalarStep, scalar::ScalarLanes},
-    routine::WideOperation,
-};
+use super::{code::ScalarStep, scalar::ScalarLanes, wide::FourLimbs};
+use crate::routine::WideOperation;
 
 impl ScalarLanes<'_> {
     #[inline(never)]
-    pub(in crate::lanes) fn run_wide_operation(self, operation: WideOperation, step: &ScalarStep) {
+    pub(super) fn run_wide_operation(self, operation: WideOperation, step: &ScalarStep) {
         if step.operands[0].len() <= 2 {
             return self.map(step, |operands| operation.of_words(operands));
         }
