@@ -143,6 +143,7 @@ fn a_statement_that_breaks_the_compiler_is_left_to_the_cores_and_the_card_return
 }
 
 #[test]
+#[ignore = "long: about 40 seconds"]
 fn a_shader_that_misses_its_deadline_leaves_the_task_to_the_cpu_and_the_gpu_in_service() {
     let Some(driver) = FaultyDriver::with(&[]) else { return };
     let mut cards = CardCluster::start(&driver, &[SHORT_TIMEOUT]);

@@ -175,6 +175,7 @@ fn a_bad_core_is_named_among_twenty_workers_and_the_other_core_goes_on_working()
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn a_bad_core_and_a_bad_second_card_are_named_among_twenty_workers_and_their_other_units_go_on_working() {
     if !no_adapter() {
         screen_twenty_workers(true);

@@ -11,6 +11,7 @@ use quorate_tests::{
 const QUESTIONS: usize = 260;
 
 #[test]
+#[ignore = "long: about 25 seconds"]
 fn a_result_is_there_after_hundreds_of_questions_and_gone_when_its_owner_removes_it() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);

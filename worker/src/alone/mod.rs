@@ -411,7 +411,8 @@ fn compute_task(
     let no_outcome = |error: &dyn std::error::Error| AloneError::Engine { index, reason: error.to_string() };
     let on_cpu =
         || engine::run_on_cpu(task, formula, control).map_err(|error| AloneError::of_engine(index, error));
-    let Some(gpus) = gpus.filter(|_| task.engines().contains(&Engine::Gpu)) else {
+    let suits_cards = || task.engines().contains(&Engine::Gpu) && !engine::is_beyond_cards(task, control);
+    let Some(gpus) = gpus.filter(|_| suits_cards()) else {
         return Ok((on_cpu()?, Engine::Cpu));
     };
     let serving = || gpus.in_service().pop().map(|card| card.unit).ok_or(AloneError::GpuFailed { index });

@@ -5,6 +5,7 @@
 use std::{sync::Arc, time::Instant};
 
 use arithmetic::control::{Control, Whereabouts};
+use compute::engine::is_beyond_cards;
 use job::{comparison::ComparedPlace, pieces::PieceSource, task::Task};
 use tokio::sync::oneshot;
 use transport::task;
@@ -113,6 +114,9 @@ impl Executor {
             let _computing = executor.monitor.note(work.replica.task, TaskNote::Computing);
             if task.execution().is_long_arithmetic {
                 executor.compute_long_arithmetic(card, &task, &work)
+            } else if work.gpu_need != Some(GpuNeed::Required) && is_beyond_cards(&task, &work.control) {
+                // A vote that needs this card's ballot still lets it try.
+                Ok(None)
             } else {
                 executor.compute_with_kernel(card, &task, &work)
             }

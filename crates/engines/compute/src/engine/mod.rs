@@ -66,6 +66,12 @@ pub fn memory_bytes(task: &Task, formula: Formula, with_witness: bool, threads: 
     kinds::of(task).memory_bytes(formula, with_witness, threads)
 }
 
+/// Returns whether a trial shows that a card would gain nothing on a task for which it has a kernel.
+#[must_use]
+pub fn is_beyond_cards(task: &Task, control: &Control) -> bool {
+    kinds::of(task).is_beyond_cards(control)
+}
+
 /// Returns whether the task and its audit gain from a [`ScanCache`]. Tasks share it, and do with one of any size, so its
 /// owner reserves its memory once, beside [`memory_bytes`].
 #[must_use]

@@ -77,6 +77,11 @@ pub(crate) trait ComputeKind {
         0
     }
 
+    /// See [`is_beyond_cards`](crate::engine::is_beyond_cards).
+    fn is_beyond_cards(&self, _control: &Control) -> bool {
+        false
+    }
+
     /// See [`uses_scan_cache`](crate::engine::uses_scan_cache).
     fn uses_scan_cache(&self) -> bool {
         false

@@ -6,7 +6,7 @@ use std::{
 };
 
 use arithmetic::control::Control;
-use evaluator::scan::{ScanError, ScanProgress, is_beyond_cards};
+use evaluator::scan::{ScanError, ScanProgress};
 use job::expressions::{ScanTask, ScannedBlocks};
 use tracing::warn;
 
@@ -42,7 +42,7 @@ pub(crate) fn resume_scan(
     control: &Control,
 ) -> Result<ScannedBlocks, GpuError> {
     let statement = task.statement.text();
-    if engine.differing.texts().iter().any(|text| text == statement) || is_beyond_cards(task, control) {
+    if engine.differing.texts().iter().any(|text| text == statement) {
         return Err(GpuError::NoKernel);
     }
     let accelerator = GpuAccelerator::new(engine, control);

@@ -1,7 +1,7 @@
 //! Compares what `coordinator check` says of a statement with what a card does.
 
 use arithmetic::control::Control;
-use evaluator::scan::card_limit;
+use evaluator::scan::{card_limit, is_beyond_cards};
 use gpu::GpuError;
 use job::{
     JobSpec,
@@ -31,7 +31,12 @@ fn check(statement: &str, words: &str, points: u128) {
     assert!(note.contains(words), "{statement}: {note}");
     let whole = whole_task(statement);
     let first = whole.last / 2;
-    let task = Task::Scan(ScanTask { first, last: whole.last.min(first + points - 1), ..whole });
+    let task = ScanTask { first, last: whole.last.min(first + points - 1), ..whole };
+    // A worker does not offer such a task to its cards.
+    if is_beyond_cards(&task, &Control::default()) {
+        return assert!(!forecast.gpu, "{statement}: {note}");
+    }
+    let task = Task::Scan(task);
     for engine in engines().iter().take(1) {
         match engine.run(&task, &Control::default()) {
             Ok(_) => assert!(forecast.gpu, "{statement}: {note}"),

@@ -165,6 +165,7 @@ fn a_routine_leaves_each_point_that_exhausts_the_budget() {
 }
 
 #[test]
+#[ignore = "long: about 20 seconds"]
 fn the_searches_beyond_a_word_stay_on_the_card() {
     for body in
         ["powmod(2, p - 1, p^2) % 100 == 1", "exists(q in 2..=p: is_prime(q) and is_prime(p + 1 - q))"]

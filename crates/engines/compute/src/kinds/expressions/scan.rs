@@ -6,7 +6,9 @@
 use std::sync::Arc;
 
 use arithmetic::control::{Cancelled, Control};
-use evaluator::scan::{Accelerator, CpuOnly, ScanError, ScanProgress, compare_around, compare_at, scan_task};
+use evaluator::scan::{
+    Accelerator, CpuOnly, ScanError, ScanProgress, compare_around, compare_at, is_beyond_cards, scan_task,
+};
 use expression::{Goal, Scan};
 use job::{
     expressions::{BlockEnd, ComparedPlace, Difference, ScanTask, ScannedBlocks, ShapeFault},
@@ -109,6 +111,10 @@ impl ComputeKind for ScanTask {
         control: &Control,
     ) -> Result<Option<Difference>, Cancelled> {
         compare_around(self, place, control)
+    }
+
+    fn is_beyond_cards(&self, control: &Control) -> bool {
+        is_beyond_cards(self, control)
     }
 
     fn uses_scan_cache(&self) -> bool {
