@@ -29,7 +29,7 @@ const LONG_ROW_POINTS_MIN: u64 = 1 << 10;
 /// The host's work for a longer row is negligible.
 const WRAPPED_ROW_POINTS_MAX: u64 = 1 << 18;
 
-/// What a kernel does with [columns](super::columns).
+/// What a kernel does with columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ColumnUse {
     pub access: ColumnAccess,
