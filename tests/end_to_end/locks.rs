@@ -423,7 +423,8 @@ fn the_first_number_follows_the_clock_although_the_group_has_started_without_a_m
     let mut group = crate::recovery::settled_group(3);
     for member in 0..2 {
         let file = group.state_dir(member).join("group/entry-levels.json");
-        until(|| fs::read_to_string(&file).unwrap_or_default(), |levels| levels.matches(":1").count() == 2);
+        let level = format!(":{}", wire::limits::ENTRY_LEVEL);
+        until(|| fs::read_to_string(&file).unwrap_or_default(), |levels| levels.matches(&level).count() == 2);
     }
     (0..3).for_each(|member| group.kill(member));
     (0..2).for_each(|member| group.serve(member, &[]));
