@@ -30,15 +30,16 @@ impl LongTasks {
         self.ids.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn holds(&self, job: JobId, index: u64) -> bool {
-        self.ids().contains_key(&(job, index))
+    pub fn holds(&self, job: JobId, index: u64, id: TaskId) -> bool {
+        self.ids().get(&(job, index)) == Some(&id)
     }
 
-    /// Stores a task of a job, unless it is already stored.
+    /// Stores a task of a job. It replaces a speculative task that had the same index.
     pub fn hold(&self, job: JobId, index: u64, id: TaskId, bytes: Vec<u8>) {
-        if self.ids().insert((job, index), id).is_none() {
-            // An in-memory store cannot fail.
-            let _ = self.store.put(id.0, vec![bytes.into()]);
+        // An in-memory store cannot fail.
+        let _ = self.store.put(id.0, vec![bytes.into()]);
+        if let Some(replaced) = self.ids().insert((job, index), id) {
+            self.store.release(&replaced.0);
         }
     }
 
@@ -73,12 +74,23 @@ mod tests {
         tasks.hold(first, 3, id, vec![7]);
         tasks.hold(second, 5, id, vec![7]);
         tasks.release(first, 3);
-        assert!(!tasks.holds(first, 3) && tasks.holds(second, 5));
+        assert!(!tasks.holds(first, 3, id) && tasks.holds(second, 5, id));
         assert_eq!(tasks.get(&id), Some(vec![7].into()));
         tasks.release(first, 3);
         tasks.release_all(first);
         assert_eq!(tasks.get(&id), Some(vec![7].into()));
         tasks.release_all(second);
         assert_eq!(tasks.get(&id), None);
+    }
+
+    #[test]
+    fn a_task_replaces_another_with_the_same_index() {
+        let tasks = LongTasks::default();
+        let job = JobId([1; 16]);
+        let [presumed, planned] = [7, 8].map(|byte| TaskId::of_bytes(&[byte]));
+        tasks.hold(job, 3, presumed, vec![7]);
+        assert!(!tasks.holds(job, 3, planned));
+        tasks.hold(job, 3, planned, vec![8]);
+        assert_eq!([presumed, planned].map(|id| tasks.get(&id)), [None, Some(vec![8].into())]);
     }
 }

@@ -19,6 +19,8 @@ pub struct JobDefinition {
     /// The text of the job's attached file.
     pub file: Option<Arc<str>>,
     pub plan: Arc<Plan>,
+    /// The plan with its [presumed](Plan::presumed) next stage, if it has one.
+    pub(super) presumed: Option<Arc<Plan>>,
     pub(super) priority: Priority,
     /// Whether the job file sets `replicas`.
     pub(super) names_replicas: bool,
@@ -45,6 +47,7 @@ impl JobDefinition {
             submitted: submitted.clone(),
             file,
             plan: Arc::new(plan),
+            presumed: None,
             priority: spec.priority,
             names_replicas: spec.names_replicas,
         }))
@@ -66,8 +69,14 @@ impl JobDefinition {
                     return Ok(None);
                 }
             }
+            definition.presumed = definition.plan.presumed().map(Arc::new);
         }
         Ok(Some(definition))
+    }
+
+    /// Returns the plan that has every task that may be leased, speculative ones too.
+    pub(super) fn leased_plan(&self) -> &Arc<Plan> {
+        self.presumed.as_ref().unwrap_or(&self.plan)
     }
 }
 
@@ -75,6 +84,7 @@ impl JobDefinition {
 #[derive(Debug)]
 pub struct GrownPlan {
     pub(super) plan: Arc<Plan>,
+    pub(super) presumed: Option<Arc<Plan>>,
     /// Has read the outcomes before that stage.
     pub(super) replay: StageReplay,
 }
@@ -89,7 +99,10 @@ pub(crate) fn submission_of(job: JobId, ledger: &LedgerReader) -> Result<Option<
 
 /// Adapts a job's plan to the vote's `Tasks` trait.
 pub(super) struct PlannedTasks {
+    /// Includes the presumed stage.
     plan: Arc<Plan>,
+    /// The number of tasks without that stage.
+    count: u64,
     /// The accepted digests by task, if later tasks or the findings of a screening may depend on them.
     accepted: BTreeMap<u64, Digest>,
     is_question: bool,
@@ -101,7 +114,8 @@ pub(super) struct PlannedTasks {
 impl PlannedTasks {
     pub(super) fn new(definition: &JobDefinition, submitter: Submitter) -> Self {
         Self {
-            plan: Arc::clone(&definition.plan),
+            plan: Arc::clone(definition.leased_plan()),
+            count: definition.plan.tasks(),
             accepted: BTreeMap::new(),
             is_question: definition.submitted.is_question,
             submitter,
@@ -137,11 +151,15 @@ impl PlannedTasks {
 
 impl Tasks for PlannedTasks {
     fn count(&self) -> u64 {
-        self.plan.tasks()
+        self.count
+    }
+
+    fn presumed_count(&self) -> u64 {
+        self.plan.tasks() - self.count
     }
 
     fn terms(&self, index: u64) -> TaskTerms {
-        // The vote only asks for indices below `count`.
+        // The vote asks only for tasks of the plan.
         let task = self.plan.task_after(index, |input| self.accepted(input));
         task.map_or_else(TaskTerms::impossible, |task| {
             TaskTerms::in_version(&task, self.plan.answer_version())

@@ -16,7 +16,8 @@ impl Core {
         let (Some(job), Some(definition)) = (self.driver.machine().job(id), definition) else {
             return Vec::new();
         };
-        let open = |disputed| job.open_tallies().filter(move |(_, tally)| tally.was_disputed() == disputed);
+        let recorded = || job.open_tallies().take_while(|(index, _)| !job.is_speculative(*index));
+        let open = |disputed| recorded().filter(move |(_, tally)| tally.was_disputed() == disputed);
         let shown = open(true).chain(open(false)).take(OPEN_VOTES_MAX);
         shown.map(|(task, tally)| self.open_vote(task, definition.plan.summary(task), tally)).collect()
     }

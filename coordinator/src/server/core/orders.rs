@@ -31,9 +31,11 @@ impl Core {
     pub(super) fn lease(&mut self, worker: NodeId, mut lease: Lease) {
         let replica = lease.replica;
         let Some(record) = self.jobs.get(replica.job) else { return };
-        if !self.stores.long_tasks.holds(replica.job, replica.index) {
-            let planned =
-                record.definition.as_ref().and_then(|definition| self.task_bytes(&definition.plan, replica));
+        if !self.stores.long_tasks.holds(replica.job, replica.index, replica.task) {
+            let planned = record
+                .definition
+                .as_ref()
+                .and_then(|definition| self.task_bytes(definition.leased_plan(), replica));
             let Some(bytes) = planned else { return };
             if bytes.len() <= INLINE_TASK_BYTES_MAX {
                 lease.task = Some(bytes);

@@ -16,7 +16,7 @@ use wire::{
     unit::Unit,
 };
 
-use super::{Core, connections::ConnectedWorker, jobs::JobRecords};
+use super::{Core, connections::ConnectedWorker, job_definition::JobDefinition, jobs::JobRecords};
 
 /// The parts of the core that the timeline asks.
 struct LeaderFacts<'c> {
@@ -57,7 +57,9 @@ impl VoteFacts for LeaderFacts<'_> {
     }
 
     fn amount(&self, job: JobId, task: u64) -> WorkAmount {
-        self.jobs.definition(job).map_or(WorkAmount::ONE_TASK, |definition| definition.plan.amount(task))
+        self.jobs
+            .definition(job)
+            .map_or(WorkAmount::ONE_TASK, |definition| definition.leased_plan().amount(task))
     }
 
     fn has_tally(&self, job: JobId, task: u64) -> bool {
@@ -185,7 +187,7 @@ impl Core {
 
     pub(super) fn task_replicas(&self, job: JobId, task: u64) -> TaskReplicas {
         let plan =
-            self.jobs.definition(job).map(|definition| &definition.plan).filter(|plan| task < plan.tasks());
+            self.jobs.definition(job).map(JobDefinition::leased_plan).filter(|plan| task < plan.tasks());
         TaskReplicas {
             summary: plan.map(|plan| plan.summary(task)).unwrap_or_default(),
             ..self.timeline.replicas(job, task, &|worker| self.state().name_of(&worker), self.clock.now_ms())

@@ -49,11 +49,12 @@ impl Core {
         let (Some(definition), Some(voted)) = (&mut record.definition, voted) else { return };
         let input = match plan {
             Ok(None) => Input::PlanCompleted { job },
-            Ok(Some(GrownPlan { plan, replay })) => {
+            Ok(Some(GrownPlan { plan, presumed, replay })) => {
                 let Some(stage) = plan.stages().last().map(|planned| planned.stage.clone()) else { return };
                 info!(%job, stages = plan.stages().len(), tasks = plan.tasks(), "job extended");
                 record.replay = Some(replay);
                 definition.plan = plan;
+                definition.presumed = presumed;
                 let tasks = Box::new(PlannedTasks::new(definition, voted.submitter()));
                 Input::StagePlanned { job, stage, tasks }
             }
@@ -84,7 +85,8 @@ fn grown(
     }
     let Some(stage) = replay.next_stage(&plan) else { return Ok(None) };
     plan.extend(stage)?;
-    Ok(Some(GrownPlan { plan: Arc::new(plan), replay }))
+    let presumed = plan.presumed().map(Arc::new);
+    Ok(Some(GrownPlan { plan: Arc::new(plan), presumed, replay }))
 }
 
 /// Reads an accepted outcome, and checks its digest. Blocks on the disk.

@@ -43,6 +43,7 @@ impl Core {
             submitted: submitted.clone(),
             file,
             plan,
+            presumed: None,
             priority: spec.priority,
             names_replicas: spec.names_replicas,
         };

@@ -48,8 +48,13 @@ pub(crate) type OutputQueue = VecDeque<Output>;
 /// The tasks of a job, generated on demand by index.
 pub trait Tasks: Send {
     fn count(&self) -> u64;
-    /// `index` must be below [`Tasks::count`]. Once the task's prerequisites are decided, every call with the same
-    /// index returns the same terms.
+    /// The number of further tasks with which the next stage presumably begins. Idle workers may compute them before that stage
+    /// is recorded.
+    fn presumed_count(&self) -> u64 {
+        0
+    }
+    /// `index` must be that of a task or of a presumed one. Once the task's prerequisites are decided, every call with the
+    /// same index returns the same terms.
     fn terms(&self, index: u64) -> TaskTerms;
     /// Notes an accepted digest, on which the ids of later tasks may depend.
     fn note_accepted(&mut self, _index: u64, _digest: Digest) {}

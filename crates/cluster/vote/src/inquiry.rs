@@ -32,6 +32,25 @@ pub(crate) struct ReceivedBallot {
     pub(crate) unit: Option<Unit>,
 }
 
+/// An objection that was checked against its lease.
+#[derive(Debug)]
+pub(crate) struct ReceivedObjection {
+    pub(crate) received: ReceivedBallot,
+    /// The encoded finding, whose digest the ballot signs.
+    pub(crate) finding: Vec<u8>,
+    pub(crate) difference: Difference,
+}
+
+impl ReceivedObjection {
+    pub(crate) fn worker(&self) -> NodeId {
+        self.received.ballot.ballot().worker
+    }
+
+    pub(crate) fn replica(&self) -> ReplicaId {
+        self.received.ballot.ballot().replica
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct InquiryRules {
     pub(crate) quorum: u32,

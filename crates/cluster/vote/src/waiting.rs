@@ -86,7 +86,7 @@ pub(crate) fn waiting_reason(job: &Job, roster: &WorkerRoster, standings: &Stand
             "the value of task {index} is accepted, and still has to be fetched from a worker"
         ));
     }
-    let index = job.vacancies.first()?;
+    let index = job.vacancies.first().filter(|index| !job.is_speculative(*index))?;
     let tally = job.tally(index).filter(|tally| !tally.has_enough_under_way())?;
     let mut missing = None;
     let mut quarantined = Vec::new();

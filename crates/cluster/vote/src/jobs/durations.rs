@@ -15,6 +15,8 @@ pub(crate) struct Durations {
     finished: BTreeMap<u64, u64>,
     /// The moving average for heavy tasks. `None` until one has ended, or has run for long.
     heavy_ms: Option<u64>,
+    /// Whether some heavy task was seen to run for long.
+    pub(super) has_run_long: bool,
 }
 
 fn rounded(time_ms: u64) -> u64 {
@@ -40,6 +42,7 @@ impl Durations {
     pub(crate) fn note_running(&mut self, elapsed_ms: u64) {
         if elapsed_ms > LONG_TASK_MS {
             self.heavy_ms.get_or_insert(elapsed_ms);
+            self.has_run_long = true;
         }
     }
 

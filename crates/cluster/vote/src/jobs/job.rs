@@ -1,6 +1,6 @@
 //! Holds the tallies and progress counters of one job, and opens its tasks in order as workers gain capacity.
 
-use std::{collections::BTreeSet, ops::Range};
+use std::{collections::BTreeSet, mem, ops::Range};
 
 use job::{
     Priority,
@@ -18,11 +18,13 @@ use wire::{
     digest::Digest,
     domain::Engine,
     identity::NodeId,
+    ids::TaskId,
     status::{JobProgress, JobState},
 };
 
 use super::{
-    durations::Durations, failing_workers::FailingWorkers, paged_map::PagedMap, vacancies::Vacancies,
+    durations::Durations, failing_workers::FailingWorkers, paged_map::PagedMap, speculation::Speculation,
+    vacancies::Vacancies,
 };
 use crate::{
     dispatch,
@@ -69,6 +71,9 @@ pub struct Job {
     tasks: Option<Box<dyn Tasks>>,
     task_count: u64,
     pub(crate) growth: Growth,
+    pub(crate) speculation: Speculation,
+    /// The speculative tasks that were dropped last. Their ballots may still be on the way.
+    pub(crate) mispredicted: BTreeSet<(u64, TaskId)>,
     is_question: bool,
     screening_period: Option<ScreeningPeriod>,
     /// Boxed, because inline tallies would make each change to the tree move kilobytes.
@@ -140,6 +145,8 @@ impl Job {
             was_served: false,
             task_count: tasks.count(),
             growth: if has_sequel { Growth::Possible } else { Growth::Complete },
+            speculation: Speculation::new(tasks.presumed_count()),
+            mispredicted: BTreeSet::new(),
             prerequisites: 0,
             is_question: tasks.is_question(),
             tasks: Some(tasks),
@@ -243,7 +250,40 @@ impl Job {
     }
 
     pub(crate) fn has_unopened(&self) -> bool {
-        self.state == JobState::Running && self.next_unopened < self.task_count && self.is_ready()
+        self.state == JobState::Running && self.next_unopened < self.leasable_end() && self.is_ready()
+    }
+
+    /// The first task that may not be leased. Speculative tasks may be only once a task has run for long, since workers wait
+    /// for about one task at the end of a stage.
+    pub(crate) fn leasable_end(&self) -> u64 {
+        self.task_count + if self.durations.has_run_long { self.speculation.tasks } else { 0 }
+    }
+
+    /// Returns whether a task belongs to a stage that is not recorded yet.
+    pub fn is_speculative(&self, index: u64) -> bool {
+        index >= self.task_count
+    }
+
+    /// The speculative tasks that have a tally, in order.
+    pub(crate) fn speculative_tasks(&self) -> Vec<u64> {
+        (self.task_count..self.next_unopened).filter(|index| self.tallies.contains_key(*index)).collect()
+    }
+
+    /// Returns whether a replica is of a speculative task that was dropped.
+    pub(crate) fn was_mispredicted(&self, replica: &ReplicaId) -> bool {
+        self.mispredicted.contains(&(replica.index, replica.task))
+            && self.tally(replica.index).is_none_or(|tally| tally.terms().id != replica.task)
+    }
+
+    /// Lets no further speculative task be leased in this stage.
+    pub(crate) fn stop_speculating(&mut self) {
+        self.speculation.tasks = 0;
+    }
+
+    /// Returns whether a worker gets no seat in a task, because of its failures in this job.
+    pub(crate) fn bars(&self, worker: &NodeId, index: u64) -> bool {
+        self.failing_workers.bars(worker)
+            || self.is_speculative(index) && self.speculation.barred.contains(worker)
     }
 
     /// Returns whether the next task's prerequisites are decided and held. All earlier tasks are opened, so
@@ -273,8 +313,8 @@ impl Job {
     }
 
     /// Opens the next task, if there is one and the worker has capacity for it.
-    fn open_for(&mut self, worker: &Worker, workers_live: u32, now_ms: u64) -> Option<u64> {
-        if !self.has_unopened() {
+    fn open_for(&mut self, id: &NodeId, worker: &Worker, workers_live: u32, now_ms: u64) -> Option<u64> {
+        if !self.has_unopened() || self.bars(id, self.next_unopened) {
             return None;
         }
         let next = self.next_unopened;
@@ -395,7 +435,7 @@ impl Job {
         let choice = self.choice(workers_live);
         while may_open
             && self.vacancies.len() < choice
-            && let Some(index) = self.open_for(worker, workers_live, now_ms)
+            && let Some(index) = self.open_for(id, worker, workers_live, now_ms)
         {
             opened.push(index);
         }
@@ -406,7 +446,7 @@ impl Job {
             if !may_open || self.is_ahead(search) {
                 return None;
             }
-            opened.push(self.open_for(worker, workers_live, now_ms)?);
+            opened.push(self.open_for(id, worker, workers_live, now_ms)?);
         }
     }
 
@@ -463,32 +503,38 @@ impl Job {
     }
 
     fn placement(&self, index: u64, id: &NodeId, worker: &Worker) -> Option<Placement> {
-        dispatch::place(self.tally(index)?, id, worker).ok()
+        let tally = self.tally(index).filter(|_| !self.bars(id, index))?;
+        dispatch::place(tally, id, worker).ok()
     }
 
     fn has_slot(&self, index: u64, worker: &Worker, placement: &Placement) -> bool {
         self.tally(index).is_some_and(|tally| dispatch::has_slot(tally, worker, placement))
     }
 
-    /// Replaces the tasks with a longer list that begins with them.
-    pub(crate) fn extend(&mut self, mut tasks: Box<dyn Tasks>) {
+    /// Replaces the tasks with a longer list that begins with them, and has each speculative task that has a tally. Returns the
+    /// speculation on the new stage.
+    pub(crate) fn extend(&mut self, mut tasks: Box<dyn Tasks>) -> Speculation {
         for index in 0..self.task_count {
             if let Some(digest) = self.accepted_input(index) {
                 tasks.note_accepted(index, digest);
             }
         }
+        let ended = mem::replace(&mut self.speculation, Speculation::new(tasks.presumed_count()));
+        self.next_unopened = self.task_count;
         self.task_count = tasks.count();
         self.tasks = Some(tasks);
         self.growth = Growth::Possible;
         self.is_light_question = false;
         self.durations.begin_stage();
         self.skip_opened();
+        ended
     }
 
     pub(crate) fn end(&mut self, state: JobState) {
         self.state = state;
         self.tasks = None;
         self.next_terms = None;
+        self.speculation = Speculation::default();
         self.vacancies.clear();
         self.failing_workers = FailingWorkers::default();
     }
@@ -603,10 +649,12 @@ impl Job {
 
     /// The progress in thousandths, including that of open tallies.
     pub(crate) fn permille(&self) -> u16 {
+        let speculative = self.speculative_tasks().len();
         let in_progress: u64 = self
             .tallies
             .values()
             .rev()
+            .skip(speculative)
             .take(64)
             .filter(|tally| tally.is_open())
             .map(|tally| u64::from(tally.permille()))

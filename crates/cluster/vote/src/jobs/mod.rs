@@ -2,7 +2,7 @@
 //! ballots.
 //!
 //! `leases` grants and ends leases, `stragglers` finds the seats that need company, and `eviction` drops the tallies
-//! of settled tasks.
+//! of settled tasks. `speculation` says which tasks of the next stage may begin early.
 
 mod durations;
 mod eviction;
@@ -10,6 +10,7 @@ mod failing_workers;
 mod job;
 mod leases;
 mod paged_map;
+mod speculation;
 mod stragglers;
 mod vacancies;
 

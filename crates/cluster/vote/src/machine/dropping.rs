@@ -23,6 +23,7 @@ impl Machine {
         for index in open.collect::<Vec<_>>() {
             self.drop_vote(TaskKey { job: id, index });
         }
+        self.stop_speculating(id);
         self.append(Record::Dropped(dropped));
         if let (Some(job), Some(facts)) = (self.jobs.get_mut(&id), self.state.job(id)) {
             job.pass_over(dropped.tasks(), facts);

@@ -77,6 +77,9 @@ impl Machine {
 
     fn end_as_failed(&mut self, worker: NodeId, replica: ReplicaId, reason: &str, lacks_memory: bool) {
         let task = task_of(&replica);
+        if self.is_speculative(task) {
+            return self.give_up_speculative(worker, replica);
+        }
         let now_ms = self.now_ms;
         self.end_lease(&replica, &worker);
         let Some(job) = self.jobs.get_mut(&replica.job) else { return };

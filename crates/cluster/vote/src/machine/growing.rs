@@ -31,14 +31,23 @@ impl Machine {
         if job.is_light_question() {
             self.schedule.remove(id, &self.jobs);
         }
-        self.awaiting_stage(id)?.extend(tasks);
+        let begun = self.drop_speculative(id, Some(&*tasks));
+        let speculation = self.awaiting_stage(id)?.extend(tasks);
         self.append(Record::Extended { job: id, stage, tasks: count });
+        // An objection must hold back the verdict on its task.
+        for objection in speculation.objections {
+            self.admit_objection(objection);
+        }
+        for task in begun {
+            self.recheck(task);
+        }
         self.schedule.add(id, &self.jobs);
         Ok(())
     }
 
     pub(super) fn plan_completed(&mut self, id: JobId) -> Result<(), Rejected> {
         self.awaiting_stage(id)?.growth = Growth::Complete;
+        self.drop_speculative(id, None);
         self.end_if_done(id);
         Ok(())
     }

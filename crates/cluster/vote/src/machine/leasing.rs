@@ -206,8 +206,8 @@ impl Machine {
             let running = tally.replica(replica.number).filter(|issued| issued.is_leased());
             let heavy_ms =
                 running.filter(|_| tally.terms().weight == Weight::Heavy).map(|issued| issued.age_ms(now_ms));
-            if let (Some(job), Some(heavy_ms)) = (self.jobs.get_mut(&replica.job), heavy_ms) {
-                job.durations.note_running(heavy_ms);
+            if let Some(heavy_ms) = heavy_ms {
+                self.note_running(replica.job, heavy_ms);
             }
             if is_changed {
                 self.evaluate(task_of(replica), now_ms);
@@ -217,6 +217,16 @@ impl Machine {
         self.on_worker_message(worker, now_ms);
         self.roster.pace(worker, now_ms, &mut self.outputs);
         Ok(())
+    }
+
+    /// Notes the age of a heavy replica. The first long one offers the job's speculative tasks to idle workers.
+    fn note_running(&mut self, id: JobId, age_ms: u64) {
+        let Some(job) = self.jobs.get_mut(&id) else { return };
+        let leasable_end = job.leasable_end();
+        job.durations.note_running(age_ms);
+        if job.leasable_end() > leasable_end {
+            self.schedule.add(id, &self.jobs);
+        }
     }
 
     /// Cancels a worker's leases on one engine. Their ballots still count if they arrive, but are not
@@ -280,7 +290,7 @@ impl Machine {
     }
 
     fn give_up_seats(&mut self, task: TaskKey, now_ms: u64) {
-        if self.jobs.inquiries.holds_task(task) {
+        if self.jobs.inquiries.holds_task(task) || self.is_speculative(task) {
             return self.jobs.remove_vacancy(task);
         }
         let Some(tally) = self.jobs.tally_mut(task) else { return };

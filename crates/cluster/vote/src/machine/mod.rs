@@ -10,8 +10,8 @@
 //! work after it, `leasing` executes the schedule's assignments, and `presence` handles workers that join,
 //! leave or are quarantined. `returning` gives a worker its tasks back, and `failing` says whose fault a failure is.
 //! `faults` says when an engine is, and `units` keeps the records of cores and cards.
-//! `growing` adds stages to a job, `dropping` ends a search that is decided, and `screening` runs the jobs that test
-//! the workers. `objecting` settles a difference from the reference evaluator that a worker reports.
+//! `growing` adds stages to a job, `speculating` lets idle workers begin the next one, and `dropping` ends a search that is
+//! decided. `screening` runs the jobs that test the workers. `objecting` settles a difference from the reference evaluator that a worker reports.
 //! `takeover` starts a new leader's machine from the committed state.
 
 mod auditing;
@@ -26,6 +26,7 @@ mod presence;
 mod returning;
 mod screening;
 mod settling;
+mod speculating;
 mod takeover;
 mod units;
 mod voting;
@@ -386,14 +387,15 @@ impl Machine {
         Ok(())
     }
 
-    /// Returns whether an input concerns a settled task and can be ignored. A ballot on such a task is
+    /// Returns whether an input concerns a settled or mispredicted task and can be ignored. A ballot on such a task is
     /// answered with a cancellation.
     fn is_about_settled(&mut self, input: &Input) -> Result<bool, Rejected> {
         if let Input::OutcomeHeld { job, index } | Input::OutcomeWithheld { job, index, .. } = input {
             return Ok(self.jobs.is_settled(TaskKey { job: *job, index: *index }));
         }
         let Some((worker, replica)) = replica_of(input) else { return Ok(false) };
-        let is_settled = self.jobs.is_settled(TaskKey { job: replica.job, index: replica.index });
+        let is_settled = self.jobs.is_settled(TaskKey { job: replica.job, index: replica.index })
+            || self.jobs.get(&replica.job).is_some_and(|job| job.was_mispredicted(&replica));
         if !is_settled || self.jobs.inquiries.is_comparing(worker, replica) {
             return Ok(false);
         }

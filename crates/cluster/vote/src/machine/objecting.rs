@@ -30,7 +30,7 @@ use wire::{
 use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
-    inquiry::{Inquiry, InquiryResult, InquiryRules, ReceivedBallot},
+    inquiry::{Inquiry, InquiryResult, InquiryRules, ReceivedBallot, ReceivedObjection},
     jobs::{Job, task_of},
 };
 
@@ -77,26 +77,38 @@ impl Machine {
         let formula = leased.map(|issued| issued.formula);
         // The objection of an auditor is no audit.
         self.check_domain(ballot, formula, None)?;
-        let has_objected = self.jobs.inquiries.of_job(replica.job).any(|open| open.objector() == worker);
         let tally = self.jobs.leased_tally(&worker, &replica)?;
         let difference = finding.difference().filter(|_| Version::allows_objections(&tally.terms().needs));
-        let difference = difference.ok_or(Rejected::InvalidObjection(worker))?;
-        if has_objected {
+        let difference = difference.ok_or(Rejected::InvalidObjection(worker))?.clone();
+        let objection = ReceivedObjection { received, finding: finding.to_bytes(), difference };
+        if self.is_speculative(task_of(&replica)) {
+            self.keep_objection(objection);
+        } else {
+            self.admit_objection(objection);
+        }
+        Ok(())
+    }
+
+    /// Records a valid objection to a task of the job, and begins its inquiry.
+    pub(super) fn admit_objection(&mut self, objection: ReceivedObjection) {
+        let worker = objection.worker();
+        let replica = objection.replica();
+        let ReceivedObjection { received, finding, difference } = objection;
+        if self.jobs.inquiries.of_job(replica.job).any(|open| open.objector() == worker) {
             // If the worker is right, its open objection voids the job. A liar cannot hold up more than one task.
             self.outputs.push_back(Output::Cancel { worker, replica });
-            self.fail_replica(worker, replica, &difference.to_string());
-            return Ok(());
+            return self.fail_replica(worker, replica, &difference.to_string());
         }
+        let Some(tally) = self.jobs.tally_mut(task_of(&replica)) else { return };
         tally.exclude(worker);
         let quorum = tally.rules().acceptance.quorum;
         let counted = received.ballot.counted(received.compute_us);
         self.charge(&replica, Usage::Finished { compute_us: received.compute_us }, self.now_ms);
         self.end_lease(&replica, &worker);
-        self.append(Record::Objected(Box::new(Objection { counted, finding: finding.to_bytes(), quorum })));
+        self.append(Record::Objected(Box::new(Objection { counted, finding, quorum })));
         self.outputs.push_back(Output::Counted { worker, replica });
-        self.begin_inquiry(received, difference.clone(), quorum);
+        self.begin_inquiry(received, difference, quorum);
         self.evaluate(task_of(&replica), self.now_ms);
-        Ok(())
     }
 
     fn begin_inquiry(&mut self, objection: ReceivedBallot, difference: Difference, quorum: u32) {
@@ -264,6 +276,7 @@ impl Machine {
 
     /// Forgets the job's votes and corrections, so that no later input about it counts.
     fn end_void_job(&mut self, id: JobId, state: JobState) {
+        self.drop_speculative(id, None);
         let Some(job) = self.jobs.get(&id) else { return };
         self.settlement.remove_job(id, job, &mut self.roster);
         let tallies = job.tallies.iter().map(|(index, tally)| (index, tally.is_open()));

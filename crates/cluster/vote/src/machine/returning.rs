@@ -128,7 +128,7 @@ impl Machine {
     /// Counts a death in each replica that the worker had when it crashed.
     pub(super) fn note_deaths(&mut self, worker: NodeId) {
         for replica in self.roster.claims(&worker) {
-            let tally = self.jobs.tally_mut(task_of(&replica)).filter(|tally| tally.is_open());
+            let tally = self.jobs.leased_tally(&worker, &replica).ok().filter(|tally| tally.is_open());
             if let Some(reason) = tally.and_then(|tally| tally.note_death(replica.number)) {
                 self.fail_replica(worker, replica, &reason);
             }
@@ -195,7 +195,9 @@ impl Machine {
         let task = task_of(&replica);
         // A paused job hands out its claims again when it is resumed.
         let Some(job) = self.jobs.get(&replica.job).filter(|job| !job.is_paused) else { return };
-        let Some(tally) = job.tally(replica.index) else { return };
+        let Some(tally) = job.tally(replica.index).filter(|tally| tally.terms().id == replica.task) else {
+            return;
+        };
         let Some(issued) = tally.replica(replica.number).filter(|issued| issued.is_interrupted()) else {
             return;
         };

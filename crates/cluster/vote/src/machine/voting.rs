@@ -162,6 +162,9 @@ impl Machine {
             self.recompute_outcome(task);
             return self.end_if_done(task.job);
         }
+        if self.is_speculative(task) {
+            return self.evaluate_speculative(task);
+        }
         if self.jobs.inquiries.holds_task(task) {
             return self.jobs.remove_vacancy(task);
         }
@@ -385,6 +388,7 @@ impl Machine {
             self.void(task, &difference, Vec::new(), JobState::Abandoned);
             return Ok(());
         }
+        self.drop_speculative(id, None);
         let job = self.jobs.get_mut(&id).ok_or(Rejected::UnknownJob(id))?;
         if job.state.is_over() {
             return Ok(());

@@ -399,7 +399,7 @@ impl Schedule {
         jobs: &Jobs,
         roster: &WorkerRoster,
     ) -> Option<Assignment> {
-        let tally = jobs.get(&task.job).filter(|job| !job.failing_workers.bars(&id))?.tally(task.index)?;
+        let tally = jobs.get(&task.job).filter(|job| !job.bars(&id, task.index))?.tally(task.index)?;
         let Some(worker) = roster.get(&id) else {
             self.pools.remove(&id);
             return None;

@@ -94,16 +94,31 @@ struct ClusterTasks {
     first_stage: u64,
     grows_to: u64,
     has_searches: bool,
+    presumption: Presumption,
+}
+
+/// What a plan that grows says about its next stage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Presumption {
+    Nothing,
+    Right,
+    /// It presumes other tasks than those that follow.
+    Wrong,
 }
 
 impl Tasks for ClusterTasks {
     fn count(&self) -> u64 {
         self.tasks
     }
+    fn presumed_count(&self) -> u64 {
+        if self.presumption == Presumption::Nothing { 0 } else { STAGE_TASKS }
+    }
     fn terms(&self, index: u64) -> TaskTerms {
-        let terms = TaskTerms::of(&task(index));
+        let is_mispredicted = index >= self.tasks && self.presumption == Presumption::Wrong;
+        let terms = TaskTerms::of(&task(if is_mispredicted { index + 1000 } else { index }));
         // Workers would take all light tasks at once.
-        let weight = if self.has_searches { Weight::Heavy } else { terms.weight };
+        let is_heavy = self.has_searches || self.presumption != Presumption::Nothing;
+        let weight = if is_heavy { Weight::Heavy } else { terms.weight };
         TaskTerms { engines: self.engines, needs: self.needs.clone(), weight, ..terms }
     }
     fn prerequisites(&self, index: u64) -> u64 {
@@ -180,6 +195,9 @@ pub(crate) struct VoteCluster {
     pub(crate) first_stage: u64,
     /// The number of tasks up to which the plan grows. 0 means that it cannot.
     pub(crate) grows_to: u64,
+    pub(crate) presumption: Presumption,
+    /// No worker answers this task until [`VoteCluster::end_stall`].
+    pub(crate) stalled: Option<u64>,
     /// The tasks whose true outcome decides a search, each with the first task after that search.
     pub(crate) deciding: BTreeMap<u64, u64>,
     /// Every liveness change, with its time.
@@ -223,6 +241,8 @@ impl VoteCluster {
             needs: Vec::new(),
             first_stage: 0,
             grows_to: 0,
+            presumption: Presumption::Nothing,
+            stalled: None,
             deciding: BTreeMap::new(),
             liveness_changes: Vec::new(),
             sent: Vec::new(),
@@ -365,6 +385,17 @@ impl VoteCluster {
             first_stage,
             grows_to,
             has_searches: !self.deciding.is_empty(),
+            presumption: self.presumption,
+        }
+    }
+
+    /// Has the workers answer their leases of the stalled task.
+    pub(crate) fn end_stall(&mut self) {
+        let stalled = self.stalled.take();
+        for (worker, replica, formula) in self.leases.clone() {
+            if Some(replica.index) == stalled {
+                self.answer(worker, replica, formula);
+            }
         }
     }
 
@@ -596,6 +627,9 @@ impl VoteCluster {
 
     fn answer(&mut self, id: NodeId, replica: ReplicaId, formula: Formula) {
         let index = replica.index;
+        if self.stalled == Some(index) {
+            return;
+        }
         let (unit, is_wrong) = self.compute(id);
         let digests = match self.worker(id).behaviour {
             _ if is_wrong => vec![lie(index, id.0[0])],

@@ -28,6 +28,7 @@ mod retention;
 mod returning;
 mod screening;
 mod searches;
+mod speculation;
 mod spread;
 mod stages;
 mod standing;

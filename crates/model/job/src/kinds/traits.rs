@@ -643,6 +643,11 @@ pub(crate) trait GrowthRule: fmt::Debug + Send + Sync {
     /// Returns the tasks of a stage, or `None` if no outcomes can lead to that stage.
     fn plan(&self, stage: &Stage) -> Option<StageTasks>;
 
+    /// Guesses the stage that follows `last`, or its beginning, without any outcome. No job depends on the guess.
+    fn presumed_after(&self, _last: &Stage) -> Option<Stage> {
+        None
+    }
+
     /// Returns whether the rule has another way if the tasks of this stage cannot be computed.
     fn has_fallback(&self, _stage: &Stage) -> bool {
         false

@@ -107,6 +107,16 @@ impl Plan {
         Ok(())
     }
 
+    /// Returns the plan with the tasks that follow if no search ends in its last stage, as far as they are known without any
+    /// outcome. Idle workers may begin them, but only a derived stage makes them tasks of the job.
+    #[must_use]
+    pub fn presumed(&self) -> Option<Self> {
+        let stage = self.growth_rule.as_ref()?.presumed_after(&self.stages.last()?.stage)?;
+        let mut plan = self.clone();
+        plan.extend(stage).ok()?;
+        Some(plan)
+    }
+
     /// Returns the plan before its first stage. `recorded` is the answer version in the job's submission.
     #[must_use]
     pub fn without_stages(self, recorded: Version) -> Self {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use wire::limits::LINE_STAGES_MAX;
 
 use super::{
-    line_assembler::LineAssembler, split::ExpressionSplit, stage_tasks::StageTaskList,
-    waiting_lines::WaitingLines,
+    line_assembler::LineAssembler, presumed_stage::presumed_stage, split::ExpressionSplit,
+    stage_tasks::StageTaskList, waiting_lines::WaitingLines,
 };
 use crate::kinds::{
     Stage,
@@ -43,6 +43,11 @@ impl GrowthRule for RequestRule {
         let Stage::Lines(stage) = stage else { return None };
         let tasks = StageTaskList::new(Arc::clone(&self.0), stage.clone())?;
         Some(StageTasks { tasks: Arc::new(tasks), work: None })
+    }
+
+    fn presumed_after(&self, last: &Stage) -> Option<Stage> {
+        let Stage::Lines(last) = last else { return None };
+        presumed_stage(&self.0, last).map(Stage::Lines)
     }
 
     fn assembler(&self, stages: Vec<Stage>, _tasks: u64) -> Box<dyn Assembler + Send + '_> {

@@ -11,7 +11,7 @@ use wire::limits::{STAGE_TASKS_MAX, TASK_SCAN_VALUES_MAX};
 use super::{
     batch::Batch,
     known_scan::KnownScan,
-    scan_request::{RequestedPart, ScanPass, SharedRequest},
+    scan_request::{RequestedPart, ScanPass, ScanPasses, SharedRequest},
     scan_task::{ScanTask, ScanText},
     scan_value::CarriedValue,
     shared_line::PlanRules,
@@ -75,6 +75,14 @@ impl ScanSpan {
         let length = u128::from(self.task_positions);
         let first = self.first + u128::from(number) * length;
         first..=first.saturating_add(length - 1).min(self.last)
+    }
+
+    /// Returns the step that sums the terms of all tasks of this stretch but the last, if it needs one.
+    pub(super) fn first_pass(&self) -> Option<LineAction> {
+        let has_running_sums = self.request.request().summary.passes == ScanPasses::RunningSums;
+        let last_summed = self.tasks().checked_sub(2).filter(|_| has_running_sums)?;
+        let last = *self.positions(last_summed).end();
+        Some(LineAction::Terms(Self { last, ..self.clone() }))
     }
 
     fn task(&self, number: u64, pass: ScanPass, statement: &ScanText, rules: PlanRules) -> ScanTask {

@@ -25,6 +25,7 @@ mod open_answer;
 mod packed_strings;
 mod plan;
 pub mod point_names;
+mod presumed_stage;
 mod refusal;
 mod request_samples;
 mod requested_scan;

@@ -211,11 +211,8 @@ impl RequestedScan {
     fn begin_stretch(&mut self, first: u128) {
         self.rest = self.stretches.starting_at(first);
         self.starts = VecDeque::from([self.carried.clone()]);
-        match self.rest.tasks().checked_sub(2).filter(|_| self.passes() == ScanPasses::RunningSums) {
-            Some(number) => {
-                let last = *self.rest.positions(number).end();
-                self.action = LineAction::Terms(ScanSpan { last, ..self.rest.clone() });
-            }
+        match self.rest.first_pass() {
+            Some(terms) => self.action = terms,
             None => self.begin_points(),
         }
     }
