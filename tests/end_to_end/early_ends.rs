@@ -5,6 +5,13 @@ use quorate_tests::{
     process::{command, run, succeeds, until},
 };
 use serde_json::{Value, json};
+use wire::{
+    codec,
+    message::Request,
+    timeline::{KEPT_MS, TimelineQuery, TimelineView},
+};
+
+use crate::units::request_as_operator;
 
 /// Far too long to scan, and decided in its first task.
 const WIEFERICH: &str = "for p in 3..=10^12 if is_prime(p): powmod(2, p - 1, p^2) != 1";
@@ -51,6 +58,32 @@ fn a_liar_who_hides_an_early_hit_is_outvoted_and_the_other_lines_go_on() {
     let certificate = cluster.folder().join("out/certificate.quorate");
     let verified = succeeds(&run(command("coordinator").arg("verify").arg(certificate).arg("--recheck")));
     assert!(verified.contains("the vote accepted 3 of 401 tasks, 398 were not needed"), "{verified}");
+    succeeds(&run(command("coordinator").args(["ledger", "verify", "--state-dir"]).arg(cluster.state_dir())));
+}
+
+#[test]
+fn an_idle_worker_begins_the_next_stage_of_an_endless_search() {
+    let mut cluster = Cluster::start();
+    let spec =
+        |name| WorkerSpec { name, operator: name, misbehave: Some("slow=6s"), ..WorkerSpec::default() };
+    let _workers = ["ada", "bea"].map(|name| cluster.worker(&spec(name)));
+    // Each stage is one task with one replica. The hit is in the second.
+    let text = job_of(&["find n in 1..: n % 100 == 0"], "tasks = 1\nhits = 1\n[policy]\nreplicas = 1");
+    let (code, printed) = cluster.submit(&cluster.job_file("search", &text)).wait();
+    assert_eq!(code, Some(0), "{printed}");
+
+    // The job ends with task 2, so only speculation leases task 3.
+    let query = TimelineQuery { span_ms: KEPT_MS, job: None, worker: None };
+    let view = request_as_operator(&cluster, Request::Timeline(query)).expect("a view");
+    let view: TimelineView = codec::decode("a timeline", &view, view.len()).expect("it is well formed");
+    let bars: Vec<_> = view.lanes.iter().flat_map(|lane| &lane.bars).collect();
+    assert!(bars.iter().any(|bar| bar.task == Some(3)), "{bars:?}");
+
+    let results = cluster.results();
+    assert!(results.value.starts_with("100"), "{}", results.value);
+    assert_eq!([&results.report["tasks"], &results.report["accepted"]], [3, 3]);
+    let certificate = cluster.folder().join("out/certificate.quorate");
+    succeeds(&run(command("coordinator").arg("verify").arg(&certificate).arg("--recheck")));
     succeeds(&run(command("coordinator").args(["ledger", "verify", "--state-dir"]).arg(cluster.state_dir())));
 }
 

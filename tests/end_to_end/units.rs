@@ -113,7 +113,7 @@ impl ScriptedWorker {
     }
 }
 
-/// Sends a request with the operator's key. Returns the first page if the response is a list of entries.
+/// Sends a request with the operator's key. Returns the bytes of a view, or the first page of a list of entries.
 pub(crate) fn request_as_operator(cluster: &Cluster, request: Request) -> Option<Vec<u8>> {
     let key = transport::identity::load(&cluster.state_dir()).expect("it is readable").expect("a key");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
@@ -124,7 +124,9 @@ pub(crate) fn request_as_operator(cluster: &Cluster, request: Request) -> Option
         let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");
         let _: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
         let mut stream = connection.open_stream(&Opening::Request(request)).await.expect("a stream");
-        let Ok(Response::Entries { length_bytes }) = stream.reader.require_within(TIMEOUT).await else {
+        let Ok(Response::Entries { length_bytes } | Response::View { length_bytes }) =
+            stream.reader.require_within(TIMEOUT).await
+        else {
             return None;
         };
         let page = stream.reader.exact_bytes(length_bytes, length_bytes, TIMEOUT).await.expect("a page");

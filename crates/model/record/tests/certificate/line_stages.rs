@@ -414,6 +414,40 @@ fn a_far_search_that_runs_out_of_positions_is_refused() {
     assert_eq!(GrowingJob::of(lines).answers(JobState::Reconciled), [refusal; 3]);
 }
 
+/// Returns, for each stage after the first, how many of its tasks were presumed and how many it has.
+fn presumed_tasks(lines: &str) -> Vec<(usize, usize)> {
+    let mut job = GrowingJob::of(lines);
+    let mut counts = Vec::new();
+    while let Some(steps) = job.next_steps() {
+        let start = job.scenario.plan.tasks();
+        let presumed = job.scenario.plan.presumed();
+        job.extend(steps);
+        let tasks_of = |plan: &Plan| (start..).map_while(|index| plan.task(index)).collect::<Vec<_>>();
+        let presumed = presumed.as_ref().map(tasks_of).unwrap_or_default();
+        let derived = tasks_of(&job.scenario.plan);
+        let right = presumed.iter().zip(&derived).take_while(|(presumed, derived)| presumed == derived);
+        counts.push((right.count(), derived.len()));
+        job.vote();
+    }
+    counts.split_off(1)
+}
+
+#[test]
+fn the_next_stage_of_a_search_that_goes_on_is_presumed() {
+    let endless = "for n in 1..: n > 0";
+    for lines in [endless, OPEN_FIND, &format!("for n in 1..=10^17: n > 0\n1\n{endless}")] {
+        let counts = presumed_tasks(lines);
+        assert!(
+            counts.len() > 2 && counts.iter().all(|(presumed, all)| presumed == all),
+            "{lines}: {counts:?}"
+        );
+    }
+    // Only the first pass over running sums is independent of all outcomes.
+    let counts = presumed_tasks(POLYA);
+    assert!(counts.iter().any(|(presumed, _)| *presumed > 0), "{counts:?}");
+    assert!(presumed_tasks(RECURRENCE).iter().all(|(presumed, _)| *presumed == 0));
+}
+
 #[test]
 fn an_assembler_without_a_ledger_derives_the_same_stages() {
     let lines = mixed_lines();
