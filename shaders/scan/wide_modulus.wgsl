@@ -85,14 +85,14 @@ fn passes_bases_N(n: Limbs_N, first: u32, end: u32) -> bool {
 }
 
 // The product of the base and the modulus must fit. 0^0 is 1 modulo the modulus.
-fn short_power_modulo_N(base: u32, exponent: Limbs_8, modulus: Limbs_N) -> Limbs_N {
+fn short_power_modulo_N(base: u32, exponent: Limbs_9, modulus: Limbs_N) -> Limbs_N {
     let twos = trailing_zeros_N(modulus);
     let odd = odd_modulus_N(modulus);
     var power = odd.one;
     var wrapped = power_of_two_N(0u);
-    for (var position = bits_8(exponent); position > 0u; position -= 1u) {
+    for (var position = bits_9(exponent); position > 0u; position -= 1u) {
         turns_taken += 1u;
-        let factor = select(1u, base, bit_8(exponent, position - 1u));
+        let factor = select(1u, base, bit_9(exponent, position - 1u));
         power = product_N(power, scaled_N(power, factor), odd);
         if twos > 0u {
             wrapped = multiply_N(wrapped, scaled_N(wrapped, factor));
@@ -102,18 +102,18 @@ fn short_power_modulo_N(base: u32, exponent: Limbs_8, modulus: Limbs_N) -> Limbs
 }
 
 // Like `short_power_modulo_N`, for any base.
-fn power_modulo_N(base: Limbs_8, exponent: Limbs_8, modulus: Limbs_N) -> Limbs_N {
+fn power_modulo_N(base: Limbs_9, exponent: Limbs_9, modulus: Limbs_N) -> Limbs_N {
     let twos = trailing_zeros_N(modulus);
     let odd = odd_modulus_N(modulus);
     var form = Limbs_N();
-    for (var position = bits_8(base); position > 0u; position -= 1u) {
+    for (var position = bits_9(base); position > 0u; position -= 1u) {
         turns_taken += 1u;
-        form = sum_N(sum_N(form, form, odd), select_N(Limbs_N(), odd.one, bit_8(base, position - 1u)), odd);
+        form = sum_N(sum_N(form, form, odd), select_N(Limbs_N(), odd.one, bit_9(base, position - 1u)), odd);
     }
     var power = odd.one;
     var wrapped = power_of_two_N(0u);
     // Each bit takes a turn for the square, and one for the base if it is set.
-    var position = bits_8(exponent);
+    var position = bits_9(exponent);
     var takes_base = false;
     while position > 0u {
         turns_taken += 1u;
@@ -121,14 +121,14 @@ fn power_modulo_N(base: Limbs_8, exponent: Limbs_8, modulus: Limbs_N) -> Limbs_N
         if twos > 0u {
             wrapped = multiply_N(wrapped, select_N(wrapped, low_limbs_N(base), takes_base));
         }
-        takes_base = !takes_base && bit_8(exponent, position - 1u);
+        takes_base = !takes_base && bit_9(exponent, position - 1u);
         position -= u32(!takes_base);
     }
     return joined_N(power, wrapped, odd, twos);
 }
 
 // Doubles the index for each bit of n, by F(2k - 1) = F(k)^2 + F(k - 1)^2 and F(2k) = F(k)^2 + 2 (F(k)^2 - F(k - 1)^2 + (-1)^k).
-fn fibonacci_modulo_N(n: Limbs_8, modulus: Limbs_N) -> Limbs_N {
+fn fibonacci_modulo_N(n: Limbs_9, modulus: Limbs_N) -> Limbs_N {
     let twos = trailing_zeros_N(modulus);
     let odd = odd_modulus_N(modulus);
     let one = power_of_two_N(0u);
@@ -137,9 +137,9 @@ fn fibonacci_modulo_N(n: Limbs_8, modulus: Limbs_N) -> Limbs_N {
     var wrapped = Limbs_N();
     var wrapped_previous = one;
     var was_odd = false;
-    for (var position = bits_8(n); position > 0u; position -= 1u) {
+    for (var position = bits_9(n); position > 0u; position -= 1u) {
         turns_taken += 1u;
-        let is_odd = bit_8(n, position - 1u);
+        let is_odd = bit_9(n, position - 1u);
         let square = product_N(current, current, odd);
         let previous_square = product_N(previous, previous, odd);
         let unit = select_N(odd.one, subtract_N(odd.value, odd.one), was_odd);

@@ -14,7 +14,7 @@ use super::{
     runner::FrameRunner,
     scalar::two_limbs,
     sieving::{GateCandidates, GateStretch, RunLanes, SIEVED_POINTS_MIN},
-    wide::FourLimbs,
+    wide::{LIMBS_MAX, SignedLimbs, USUAL_LIMBS},
 };
 use crate::{
     ball::Ball,
@@ -116,8 +116,8 @@ struct PointBlock<'a, 'r> {
     lanes: usize,
     result: LaneResult,
     /// The unsigned sum of each limb of the terms.
-    limb_sums: Option<[u128; 5]>,
-    extremum: Option<FourLimbs>,
+    limb_sums: Option<[u128; LIMBS_MAX + 1]>,
+    extremum: Option<SignedLimbs<LIMBS_MAX>>,
     contenders: Contenders,
     /// Whether a watched index still waits for a point that is a hit or has a term.
     awaits_accepted: bool,
@@ -366,10 +366,10 @@ impl<'a> PointBlock<'a, '_> {
         }
     }
 
-    fn term(&self, lane: usize) -> FourLimbs {
+    fn term(&self, lane: usize) -> SignedLimbs<LIMBS_MAX> {
         let term = &self.code.term;
         let limb = |index: usize| self.runner.memory.column(term[index.min(term.len() - 1)]).get(lane);
-        FourLimbs(std::array::from_fn(|index| limb(index).cast_unsigned()))
+        SignedLimbs(std::array::from_fn(|index| limb(index).cast_unsigned()))
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
@@ -489,32 +489,31 @@ impl<'a> PointBlock<'a, '_> {
     }
 
     fn find_extremum(&mut self) {
+        // The complement reverses the order.
+        let reversal = if self.code.goal == Goal::Min { u64::MAX } else { 0 };
+        // The last column of a term only repeats its sign.
+        let lane = match self.code.term.len() - 1 {
+            1 => self.highest_lane::<1>(reversal),
+            ..=USUAL_LIMBS => self.highest_lane::<USUAL_LIMBS>(reversal),
+            _ => self.highest_lane::<LIMBS_MAX>(reversal),
+        };
+        let terms = self.extremum.into_iter().chain(lane.map(|lane| self.term(lane)));
+        self.extremum = terms.max_by_key(|term| SignedLimbs(term.0.map(|limb| limb ^ reversal)).key());
+    }
+
+    /// Returns the accepted lane whose term is the highest once `reversal` has flipped the bits of each limb.
+    fn highest_lane<const LIMBS: usize>(&self, reversal: u64) -> Option<usize> {
         let memory = self.runner.memory;
         let term = &self.code.term;
-        let limbs: [_; 4] = std::array::from_fn(|index| memory.column(term[index.min(term.len() - 1)]));
-        let read = |lane| FourLimbs(limbs.map(|limb| limb.get(lane).cast_unsigned()));
-        // The complement reverses the order.
-        let reversal = if self.code.goal == Goal::Min { -1 } else { 0 };
-        let key = |term: FourLimbs| FourLimbs(term.0.map(|limb| limb ^ i64::cast_unsigned(reversal))).key();
-        let mut offer = |term: FourLimbs| {
-            if self.extremum.is_none_or(|best| key(term) > key(best)) {
-                self.extremum = Some(term);
-            }
-        };
-        if term.len() > 2 {
-            return memory.for_each_lane(self.code.accepted, None, self.lanes, |lane| offer(read(lane)));
-        }
+        let limbs: [_; LIMBS] = std::array::from_fn(|index| memory.column(term[index.min(term.len() - 1)]));
         let mut best = None;
-        let words = memory.column(term[0]);
         memory.for_each_lane(self.code.accepted, None, self.lanes, |lane| {
-            let word = words.get(lane) ^ reversal;
-            if best.is_none_or(|(best, _)| word > best) {
-                best = Some((word, lane));
+            let key = SignedLimbs(limbs.map(|limb| limb.get(lane).cast_unsigned() ^ reversal)).key();
+            if best.is_none_or(|(best, _)| key > best) {
+                best = Some((key, lane));
             }
         });
-        if let Some((_, lane)) = best {
-            offer(read(lane));
-        }
+        best.map(|(_, lane)| lane)
     }
 
     fn into_result(mut self) -> LaneResult {
@@ -524,7 +523,7 @@ impl<'a> PointBlock<'a, '_> {
             limbs.iter().rev().fold(-negatives, |high, limb| (high << 64) + limb)
         });
         self.result.contenders = self.contenders.into_points();
-        self.result.totals.value = sum.or(self.extremum.map(FourLimbs::to_integer));
+        self.result.totals.value = sum.or(self.extremum.map(SignedLimbs::to_integer));
         self.result
     }
 }

@@ -8,7 +8,7 @@ use super::{
     divisor::WordDivisor,
     lists::HeldLists,
     memory::{ColumnWords, LaneMemory},
-    wide::FourLimbs,
+    wide::{LIMBS_MAX, SignedLimbs, USUAL_LIMBS},
 };
 use crate::{
     routine::{FACTORIAL_ARGUMENT_MAX, RegisterWidth},
@@ -40,7 +40,10 @@ pub(super) struct PackedLanes {
 impl ScalarLanes<'_> {
     pub(super) fn run(self, step: &ScalarStep, packed: &mut PackedLanes) {
         if step.operands[0].len() > 2 && !matches!(step.operation, ScalarOperation::Wide(_)) {
-            return self.run_wide(step);
+            return match step.operands[0].len() {
+                USUAL_LIMBS => self.run_wide::<USUAL_LIMBS>(step),
+                _ => self.run_wide::<LIMBS_MAX>(step),
+            };
         }
         match step.operation {
             ScalarOperation::Binary(BinaryOperator::Add) => {
@@ -128,18 +131,18 @@ impl ScalarLanes<'_> {
         });
     }
 
-    fn run_wide(self, step: &ScalarStep) {
-        let left = self.limbs::<4>(&step.operands[0]);
-        let right = self.limbs::<4>(&step.operands[1]);
+    fn run_wide<const LIMBS: usize>(self, step: &ScalarStep) {
+        let left = self.limbs::<LIMBS>(&step.operands[0]);
+        let right = self.limbs::<LIMBS>(&step.operands[1]);
         let targets: Vec<_> = step.target.iter().map(|limb| self.memory.words(*limb, self.lanes)).collect();
         self.for_each(|lane| {
-            let left = FourLimbs(left.map(|limb| limb.get(lane).cast_unsigned()));
+            let left = SignedLimbs(left.map(|limb| limb.get(lane).cast_unsigned()));
             let result = match step.operation {
                 ScalarOperation::Binary(operator) => {
-                    left.binary(operator, FourLimbs(right.map(|limb| limb.get(lane).cast_unsigned())))
+                    left.binary(operator, SignedLimbs(right.map(|limb| limb.get(lane).cast_unsigned())))
                 }
                 ScalarOperation::ByConstant(operator, divisor) => {
-                    divide(operator, left.0, divisor).map(FourLimbs)
+                    divide(operator, left.0, divisor).map(SignedLimbs)
                 }
                 _ => None,
             };
@@ -183,7 +186,7 @@ impl ScalarLanes<'_> {
         let fitting = match step.width {
             RegisterWidth::U32 => 0..=u32::MAX.into(),
             RegisterWidth::I64 => i64::MIN.into()..=i64::MAX.into(),
-            RegisterWidth::I128 | RegisterWidth::I256 => i128::MIN..=i128::MAX,
+            RegisterWidth::I128 | RegisterWidth::I256 | RegisterWidth::I288 => i128::MIN..=i128::MAX,
         };
         let low = self.memory.words(step.target[0], self.lanes);
         let high = step.target.get(1).map(|high| self.memory.words(*high, self.lanes));

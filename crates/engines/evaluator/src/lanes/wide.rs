@@ -1,4 +1,4 @@
-//! Implements checked arithmetic on signed integers of 256 bits.
+//! Implements checked arithmetic on signed integers of four or five limbs.
 //!
 //! - A sum of operands with the same sign, or a difference of operands with different signs, overflows exactly if its
 //!   sign differs from the first operand's.
@@ -16,15 +16,17 @@ use rug::{
 
 use crate::routine::RegisterWidth;
 
-const LIMBS: usize = 4;
+/// The limbs of [`RegisterWidth::I256`].
+pub(super) const USUAL_LIMBS: usize = 4;
+/// The limbs of [`RegisterWidth::I288`].
+pub(super) const LIMBS_MAX: usize = 5;
 
 /// In two's complement, from the lowest limb.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct FourLimbs(pub(super) [u64; LIMBS]);
+pub(super) struct SignedLimbs<const LIMBS: usize>(pub(super) [u64; LIMBS]);
 
-impl FourLimbs {
+impl<const LIMBS: usize> SignedLimbs<LIMBS> {
     const ZERO: Self = Self([0; LIMBS]);
-    const ONE: Self = Self([1, 0, 0, 0]);
 
     /// Returns `None` if `value` does not fit.
     pub(super) fn of_integer(value: &Integer) -> Option<Self> {
@@ -43,7 +45,7 @@ impl FourLimbs {
 
     #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
     pub(super) fn of_i128(value: i128) -> Self {
-        Self([0, 64, 127, 127].map(|shift| (value >> shift).cast_unsigned() as u64))
+        Self(std::array::from_fn(|index| (value >> (64 * index).min(127)).cast_unsigned() as u64))
     }
 
     pub(super) fn to_i128(self) -> Option<i128> {
@@ -52,18 +54,22 @@ impl FourLimbs {
     }
 
     /// Returns a key that sorts as the numbers do.
-    pub(super) fn key(self) -> (i64, [u64; LIMBS - 1]) {
-        let [first, second, third, top] = self.0;
-        (top.cast_signed(), [third, second, first])
+    pub(super) fn key(self) -> [u64; LIMBS] {
+        let mut key = self.0;
+        key.reverse();
+        key[0] ^= 1 << 63;
+        key
     }
 
     pub(super) fn fits(self, width: RegisterWidth) -> bool {
         if width == RegisterWidth::U32 {
-            return self.0[0] >> 32 == 0 && self.0[1..] == [0; LIMBS - 1];
+            return self.0[0] >> 32 == 0 && self.0[1..].iter().all(|limb| *limb == 0);
         }
-        let (kept, dropped) = self.0.split_at(width.bits() as usize / 64);
-        let sign = kept[kept.len() - 1].cast_signed() >> 63;
-        dropped.iter().all(|limb| limb.cast_signed() == sign)
+        // All bits from the width's sign bit on must be equal.
+        let sign_bit = width.bits() as usize - 1;
+        let Some([top, dropped @ ..]) = self.0.get(sign_bit / 64..) else { return true };
+        let sign = top.cast_signed() >> 63;
+        top.cast_signed() >> (sign_bit % 64) == sign && dropped.iter().all(|limb| limb.cast_signed() == sign)
     }
 
     /// Returns `None` if the result is undefined, is no integer, or does not fit.
@@ -106,7 +112,7 @@ impl FourLimbs {
     fn power(self, exponent: Self) -> Option<Self> {
         let exponent = exponent.fits(RegisterWidth::U32).then_some(exponent.0[0])?;
         let base = self.magnitude();
-        let mut power = Self::ONE.0;
+        let mut power = Self::of_i128(1).0;
         for index in (0..u64::BITS - exponent.leading_zeros()).rev() {
             power = multiply(power, power)?;
             if exponent >> index & 1 == 1 {
@@ -120,7 +126,7 @@ impl FourLimbs {
         self.0[LIMBS - 1] >> 63 == 1
     }
 
-    /// Returns the absolute value, which is correct even for -2^255.
+    /// Returns the absolute value, which is correct even for the lowest number.
     fn magnitude(self) -> [u64; LIMBS] {
         if self.is_negative() { Self::ZERO.wrapping_subtract(self).0 } else { self.0 }
     }
@@ -143,7 +149,7 @@ impl FourLimbs {
 }
 
 #[inline]
-fn multiply(left: [u64; LIMBS], right: [u64; LIMBS]) -> Option<[u64; LIMBS]> {
+fn multiply<const LIMBS: usize>(left: [u64; LIMBS], right: [u64; LIMBS]) -> Option<[u64; LIMBS]> {
     let mut product = [0; LIMBS];
     for (row, factor) in right.into_iter().enumerate() {
         if factor == 0 {

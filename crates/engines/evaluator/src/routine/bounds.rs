@@ -16,10 +16,12 @@ pub enum RegisterWidth {
     I64,
     I128,
     I256,
+    /// Holds a modulus of 256 bits, and sums of its residues. Only the wide translation of a scan uses it.
+    I288,
 }
 
 impl RegisterWidth {
-    pub const ALL: [Self; 4] = [Self::U32, Self::I64, Self::I128, Self::I256];
+    pub const ALL: [Self; 5] = [Self::U32, Self::I64, Self::I128, Self::I256, Self::I288];
 
     #[must_use]
     pub fn bits(self) -> u32 {
@@ -28,6 +30,7 @@ impl RegisterWidth {
             Self::I64 => 64,
             Self::I128 => 128,
             Self::I256 => 256,
+            Self::I288 => 288,
         }
     }
 
@@ -73,7 +76,8 @@ impl IntegerBounds {
         match self.min.signed_bits().max(self.max.signed_bits()) {
             ..=64 => RegisterWidth::I64,
             65..=128 => RegisterWidth::I128,
-            _ => RegisterWidth::I256,
+            129..=256 => RegisterWidth::I256,
+            _ => RegisterWidth::I288,
         }
     }
 }

@@ -53,13 +53,6 @@ impl Bounded {
     pub(super) fn within(self, bounds: &IntegerBounds) -> Option<Self> {
         Some(Self { bounds: self.bounds.intersection(bounds)?, ..self })
     }
-
-    /// Returns `None` for a constant that is too large for an instruction.
-    pub(super) fn to_operand(&self) -> Option<Operand> {
-        let is_too_large =
-            self.as_constant().is_some_and(|value| value.signed_bits() > RegisterWidth::I256.bits());
-        (!is_too_large).then(|| self.operand.clone())
-    }
 }
 
 type OperationKey = (Operation, Vec<Operand>);
@@ -67,6 +60,8 @@ type OperationKey = (Operation, Vec<Operand>);
 #[derive(Debug)]
 pub(super) struct RoutineBuilder {
     pub(super) guessed_width: RegisterWidth,
+    /// No register or constant of the routine is wider.
+    pub(super) width_max: RegisterWidth,
     /// Whether a guess has narrowed a register.
     pub(super) has_guess: bool,
     pub(super) registers: Vec<IntegerBounds>,
@@ -81,8 +76,21 @@ pub(super) struct OpenList {
 }
 
 impl RoutineBuilder {
-    pub(super) fn new(guessed_width: RegisterWidth) -> Self {
-        Self { guessed_width, has_guess: false, registers: Vec::new(), lists: vec![OpenList::default()] }
+    pub(super) fn new(guessed_width: RegisterWidth, width_max: RegisterWidth) -> Self {
+        Self {
+            guessed_width,
+            width_max,
+            has_guess: false,
+            registers: Vec::new(),
+            lists: vec![OpenList::default()],
+        }
+    }
+
+    /// Returns `None` for a constant that is too large for an instruction.
+    pub(super) fn operand(&self, value: &Bounded) -> Option<Operand> {
+        let is_too_large =
+            value.as_constant().is_some_and(|value| value.signed_bits() > self.width_max.bits());
+        (!is_too_large).then(|| value.operand.clone())
     }
 
     /// Begins a nested list of instructions.
@@ -128,7 +136,7 @@ impl RoutineBuilder {
     }
 
     pub(super) fn assign(&mut self, target: Register, source: &Bounded) -> Option<()> {
-        self.push(Instruction::Assign { target, source: source.to_operand()? });
+        self.push(Instruction::Assign { target, source: self.operand(source)? });
         Some(())
     }
 
@@ -155,7 +163,7 @@ impl RoutineBuilder {
         let widths = operands.iter().map(|operand| operand.bounds.width());
         let guessed_width = widths.fold(self.guessed_width, RegisterWidth::max).min(widest);
         let width = if is_guessed { guessed_width } else { widest };
-        let operands = operands.iter().map(|operand| operand.to_operand()).collect::<Option<Vec<_>>>()?;
+        let operands = operands.iter().map(|operand| self.operand(operand)).collect::<Option<Vec<_>>>()?;
         let computation = (operation, operands);
         if let Some(known) = self.lists.iter().find_map(|list| list.results.get(&computation)) {
             return Some(known.clone());
@@ -177,7 +185,7 @@ impl RoutineBuilder {
             Operand::Register(register) => &self.registers[register.0 as usize],
             Operand::Constant(_) => return width.bounds().contains(&value.bounds).then(|| value.clone()),
         };
-        if allocated.width() <= width {
+        if allocated.width().min(self.width_max) <= width {
             return Some(value.clone());
         }
         // An earlier result for the same operand may have another width, so none is reused.
@@ -193,13 +201,7 @@ impl RoutineBuilder {
         if let Some(constant) = value.as_constant() {
             return Some(Bounded::constant(-constant));
         }
-        self.compute(
-            Operation::Negate,
-            &[value],
-            &value.bounds.negated(),
-            value.is_guessed,
-            RegisterWidth::I256,
-        )
+        self.compute(Operation::Negate, &[value], &value.bounds.negated(), value.is_guessed, self.width_max)
     }
 
     pub(super) fn binary(
@@ -225,7 +227,7 @@ impl RoutineBuilder {
         let is_guessed =
             known.is_none() || right.is_guessed || (left.is_guessed && operator != BinaryOperator::Modulo);
         let bounds = known.unwrap_or_else(|| IntegerBounds::unbounded(left.bounds.min < 0));
-        self.compute(Operation::Binary(operator), &[left, right], &bounds, is_guessed, RegisterWidth::I256)
+        self.compute(Operation::Binary(operator), &[left, right], &bounds, is_guessed, self.width_max)
     }
 
     pub(super) fn compare(

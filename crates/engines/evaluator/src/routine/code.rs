@@ -59,7 +59,7 @@ pub struct Register(pub u32);
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Operand {
     Register(Register),
-    /// It fits 256 bits.
+    /// It fits the widest [`RegisterWidth`].
     Constant(Integer),
 }
 
@@ -211,6 +211,7 @@ impl PackedEntry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum BallOperation {
     OfWord,
+    /// Its operand fits 256 bits.
     OfWideInteger,
     Negate,
     Abs,

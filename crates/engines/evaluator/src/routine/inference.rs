@@ -19,7 +19,7 @@ impl IntegerBounds {
 
     /// Stands for no bounds at all, since it exceeds every width.
     pub(super) fn unbounded(may_be_negative: bool) -> Self {
-        Self::up_to(Integer::from(1) << RegisterWidth::I256.bits(), may_be_negative)
+        Self::up_to(Integer::from(1) << RegisterWidth::I288.bits(), may_be_negative)
     }
 
     fn up_to(magnitude: Integer, may_be_negative: bool) -> Self {

@@ -113,11 +113,13 @@ impl RoutineSource<'_> {
     }
 
     fn routine_list(self, part: RoutinePart, is_wide: bool) -> RoutineList {
+        let width_max = if is_wide { RegisterWidth::I288 } else { RegisterWidth::I256 };
         let mut list = RoutineList::default();
         let mut next = Some(Expectation::Whole);
         while let Some(expectation) = next {
             for guessed_width in [RegisterWidth::I64, RegisterWidth::I128] {
-                let mut lowering = Lowering { is_wide, ..Lowering::new(self, guessed_width, expectation) };
+                let builder = RoutineBuilder::new(guessed_width, width_max);
+                let mut lowering = Lowering { is_wide, ..Lowering::new(self, builder, expectation) };
                 list.routines.extend(lowering.routine(self, part).map(|routine| (expectation, routine)));
                 list.need = list.need.max(lowering.wide_need);
                 next = lowering.next_expectation;
@@ -179,13 +181,13 @@ struct Lowering<'s> {
 }
 
 impl<'s> Lowering<'s> {
-    fn new(source: RoutineSource<'s>, guessed_width: RegisterWidth, expectation: Expectation) -> Self {
+    fn new(source: RoutineSource<'s>, builder: RoutineBuilder, expectation: Expectation) -> Self {
         let wide = |value: &ClosedValue| {
             let integer = value.exact().filter(rug::Rational::is_integer)?.into_numer_denom().0;
             (integer.significant_bits() <= WIDE_BITS_MAX).then(|| Bounded::constant(integer).into())
         };
         Self {
-            builder: RoutineBuilder::new(guessed_width),
+            builder,
             choices: source.rules.choices,
             headers: source.headers,
             flags: Vec::new(),
@@ -281,7 +283,7 @@ impl<'s> Lowering<'s> {
             lowering.cover_body(header);
             let value =
                 if part == RoutinePart::Whole { lowering.body(scan)? } else { Bounded::constant(false) };
-            lowering.builder.push(Instruction::Yield(value.to_operand()?));
+            lowering.builder.push(Instruction::Yield(lowering.builder.operand(&value)?));
             Some(())
         })?;
         self.cover_flags();
@@ -337,7 +339,7 @@ impl<'s> Lowering<'s> {
 
     fn observe(&mut self, value: &Bounded) -> Option<()> {
         if !self.is_in_loop {
-            self.builder.push(Instruction::Observe(value.to_operand()?));
+            self.builder.push(Instruction::Observe(self.builder.operand(value)?));
             self.last_observed = Some(value.clone());
         }
         Some(())

@@ -4,7 +4,7 @@
 use expression::BinaryOperator;
 
 use super::{
-    bounds::{IntegerBounds, RegisterWidth},
+    bounds::IntegerBounds,
     builder::{Bounded, RoutineBuilder},
     inference,
 };
@@ -119,9 +119,9 @@ impl PendingPolynomial {
     }
 
     pub(super) fn remainder(self, modulus: &Bounded, builder: &mut RoutineBuilder) -> Option<Bounded> {
-        let width = modulus.bounds.power(2).width();
-        let is_narrower = self.is_nonlinear && width < self.bounds.width();
-        let must_reduce = !RegisterWidth::I256.bounds().contains(&self.bounds);
+        let width = modulus.bounds.power(2).width().min(builder.width_max);
+        let is_narrower = self.is_nonlinear && width < self.bounds.width().min(builder.width_max);
+        let must_reduce = !builder.width_max.bounds().contains(&self.bounds);
         let can_reduce = modulus.bounds.min > 0 && !modulus.is_guessed;
         let bits_max = width.bounds().max.significant_bits();
         let reduction =

@@ -9,8 +9,9 @@ use rug::{Assign, Integer};
 use super::code::{Instruction, Operation, Routine, WideOperation};
 use crate::words;
 
-/// Wide operations of this weight take about as many lines of a kernel as all its other code may.
-const KERNEL_WEIGHT_MAX: u32 = 400;
+/// Wide operations of this weight take about as many lines of a kernel as all its other code may. It allows two powers
+/// with the longest moduli.
+const KERNEL_WEIGHT_MAX: u32 = 500;
 /// The weight of the tests for smaller numbers, which each test of primality has too.
 const WORD_TEST_WEIGHT: u32 = 32;
 

@@ -514,10 +514,19 @@ fn comparisons_and_functions_are_exact_at_the_edges_of_every_width() {
 
 #[test]
 fn operations_on_256_bits_are_exact_up_to_their_limits() {
-    let wide = RegisterWidth::I256.bounds();
+    check_wide_operations(&RegisterWidth::I256.bounds(), &[0, 32, 63, 64, 127, 192]);
+}
+
+#[test]
+fn operations_on_288_bits_are_exact_up_to_their_limits() {
+    check_wide_operations(&RegisterWidth::I288.bounds(), &[0, 31, 64, 144, 255, 256]);
+}
+
+/// The operands lie at the ends of `wide`, and at the powers of two with these exponents.
+fn check_wide_operations(wide: &IntegerBounds, exponents: &[u32]) {
     let mut values =
         vec![wide.min.clone(), wide.min.clone() + 1, wide.max.clone(), Integer::from(3).pow(150)];
-    for exponent in [0, 32, 63, 64, 127, 192] {
+    for &exponent in exponents {
         values.extend([power_of_two(exponent), power_of_two(exponent) - 1, -power_of_two(exponent)]);
     }
     let runs = [run_of(0, u32::try_from(values.len().pow(2)).expect("few values"))];

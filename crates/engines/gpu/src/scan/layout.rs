@@ -152,7 +152,7 @@ impl From<PieceValue> for Integer {
 impl ScanLayout {
     /// Returns `None` for a routine that no shader can run.
     pub(super) fn of(routine: &Routine, form: &RunForm) -> Option<Self> {
-        let widest = RegisterWidth::I256.bounds();
+        let widest = RegisterWidth::I288.bounds();
         if routine.variables == 0 || !routine.registers.iter().all(|bounds| widest.contains(bounds)) {
             return None;
         }

@@ -401,3 +401,24 @@ fn each_kernel_that_the_rule_promises_can_be_generated() {
     }
     assert!(longest > 8);
 }
+
+#[test]
+fn operations_on_256_bits_have_a_shader_until_the_routine_is_too_wide() {
+    for (term, count_max) in [
+        ("powmod(n^2 + K, m - 1, m)", 2),
+        ("(n + K)^n % m", 2),
+        ("fib(n + K) % m", 1),
+        ("if(is_prime(m + K), 1, 0)", 4),
+    ] {
+        for count in [count_max, count_max + 1] {
+            let terms: Vec<_> = (1..=count).map(|k| term.replace('K', &k.to_string())).collect();
+            let whole =
+                whole_task(&format!("for n in 1..=2^60: let m = 2^256 - n: {} > 0", terms.join(" + ")));
+            let positions = 0..=whole.last;
+            let routine = scan::routines(&ScanTask { last: 0, ..whole }, positions).pop().expect("a routine");
+            let fits = count == count_max;
+            assert_eq!(routine.is_too_wide(), !fits, "{count} of {term}");
+            assert_eq!(ScanShader::generate(&routine, Variant::Base).is_some(), fits, "{count} of {term}");
+        }
+    }
+}

@@ -98,7 +98,7 @@ fn routine(
     for operand in 0..3 {
         let mut value = Operand::Constant(0.into());
         for part in (0..PARTS).rev() {
-            let widest = RegisterWidth::I256.bounds();
+            let widest = RegisterWidth::I288.bounds();
             let factors = vec![value, Operand::Constant(power_of_two(PART_BITS))];
             let shifted =
                 compute(&mut routine, Operation::Binary(BinaryOperator::Multiply), factors, widest.clone());
@@ -146,7 +146,7 @@ fn power(base: &Integer, exponent: u32) -> Option<Integer> {
     if base.significant_bits() <= 1 {
         return Some(base.clone().pow(exponent.min(2 + exponent % 2)));
     }
-    (exponent <= 256).then(|| base.clone().pow(exponent))
+    (exponent <= RegisterWidth::I288.bits()).then(|| base.clone().pow(exponent))
 }
 
 /// Returns the result, or `None` if it is undefined or an operand is beyond what kernels take.
@@ -244,7 +244,7 @@ fn compare(
 /// Returns values that tend to expose bugs: the ends of limbs, long carry chains, and their negations.
 fn edges(bounds: &IntegerBounds) -> Vec<Integer> {
     let mut edges = vec![Integer::from(0x0123_4567_89ab_cdef_fedc_ba98_7654_3210_i128), 30.into(), 97.into()];
-    for bits in [0, 1, 31, 32, 33, 62, 63, 64, 65, 95, 126, 127, 128, 191, 192, 254, 255] {
+    for bits in [0, 1, 31, 32, 33, 62, 63, 64, 65, 95, 126, 127, 128, 191, 192, 254, 255, 256, 287] {
         edges.extend([-1, 0, 1].map(|offset| power_of_two(bits) + offset));
     }
     edges.extend([0x1_0000_000f_u64, 0xffff_ffff_ffff_ffc5].map(Integer::from));

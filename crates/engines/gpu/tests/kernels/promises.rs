@@ -58,6 +58,20 @@ fn a_card_runs_what_is_promised() {
 }
 
 #[test]
+fn a_card_runs_moduli_of_256_bits_however_they_are_written() {
+    // The first two share one kernel.
+    for statement in [
+        "count(n in 1..=10^7: powmod(n, (2^256 - 2^32 - 978) // 2, 2^256 - 2^32 - 977) == 1)",
+        "let p = 2^256 - 2^32 - 977: count(n in 1..=10^7: powmod(n, (p - 1) / 2, p) == 1)",
+        "count(n in 1..=10^7: let m = 2^256 - n: powmod(3, n, m) > m // 2)",
+        "count(n in 1..=10^7: (-n)^3 % (2^256 - 2^32 - 977) > 2^255)",
+        "find n in 1..=10^7: is_prime(2^256 - n)",
+    ] {
+        check(statement, "run on a GPU, where a worker has one", POINTS);
+    }
+}
+
+#[test]
 fn a_forecast_names_what_keeps_a_statement_off_the_card() {
     let amicable = "find n in 10^12..=10^12 + 10^5: let m = sigma(n) - n: m > n and sigma(m) == m + n";
     for (statement, words, points) in [

@@ -145,6 +145,57 @@ fn a_remainder_takes_a_modulus_of_more_than_128_bits() {
     compare(&statement, &moduli(&[5, 32, 55, 56, 57, 63]), &[run(&[0], -1, 1)]);
 }
 
+/// The prime of secp256k1.
+const CURVE_PRIME: &str = "(2^256 - 2^32 - 977)";
+
+#[test]
+fn residues_of_a_constant_modulus_of_256_bits_take_part_in_arithmetic() {
+    // Half of the residues have their top bit set. The sum of the last terms exceeds 256 bits.
+    let body = "if(r > p // 2, r % (2^255 + 95), -r) + r % 1000003 + r // 2^200 + (n^3 - 7) % p + 3*r";
+    let statement =
+        format!("sum(n in -2^20..=2^20: let p = {CURVE_PRIME}: let r = powmod(n, (p + 1) / 4, p): {body})");
+    let statement = BoxStatement::new(&statement, Version::NEWEST, LaneSchedule::Strided);
+    compare(&statement, &[run(&[], -20, 65), run(&[], 1 << 20, 1)], &[]);
+}
+
+#[test]
+fn powers_take_odd_and_even_moduli_around_2_to_the_255_and_256() {
+    // The highest limb of the modulus is 0 or 1, and 2^256 has no odd part.
+    let body = "powmod(n - 3^161, 2^256 - 1 - n^2, m) - 3^abs(n) % m";
+    let statement = format!("max(d in 1..=2, n in -2^20..=2^20: let m = d * 2^255 + n: {body})");
+    let statement = BoxStatement::new(&statement, Version::NEWEST, LaneSchedule::Strided);
+    compare(&statement, &single_points(&[1, 2]), &[]);
+}
+
+#[test]
+fn fibonacci_numbers_take_odd_and_even_moduli_around_2_to_the_255_and_256() {
+    let statement = "min(d in 1..=2, n in -2^20..=2^20: (fib(2^256 + n) - n^3) % (d * 2^255 + n))";
+    let statement = BoxStatement::new(statement, Version::NEWEST, LaneSchedule::Strided);
+    compare(&statement, &single_points(&[1, 2]), &[]);
+}
+
+/// Returns a run across 0 for each of `outer`, and single points near 0, whose values an extremum shows in full.
+fn single_points(outer: &[i128]) -> Vec<PointRun> {
+    let mut rng = seeded();
+    let mut runs = Vec::new();
+    for value in outer {
+        runs.push(run(&[*value], -i128::from(rng.next_u32() % 24), 24));
+        runs.extend((-4..=4).map(|n| run(&[*value], n, 1)));
+    }
+    runs
+}
+
+#[test]
+fn composite_numbers_around_2_to_the_255_and_256_are_settled() {
+    let statement = "count(d in 1..=2, n in -2^20..=2^20: is_prime(d * 2^255 + n))";
+    let statement = BoxStatement::new(statement, Version::NEWEST, LaneSchedule::Queued);
+    // The nearest primes are 2^255 - 19 and 2^255 + 95, and 2^256 - 189 and 2^256 + 297.
+    let runs = [run(&[1], -18, 113), run(&[2], -188, 189), run(&[2], 2, 295)];
+    // 2^256 + 1 is composite, but passes the base 2.
+    let unproven = [(1, -19), (1, 95), (2, -189), (2, 1), (2, 297)].map(|(d, n)| run(&[d], n, 1));
+    compare(&statement, &runs, &unproven);
+}
+
 #[test]
 fn a_routine_leaves_each_point_that_exhausts_the_budget() {
     for body in [
@@ -152,6 +203,9 @@ fn a_routine_leaves_each_point_that_exhausts_the_budget() {
         "iterate(p = 2^70, p < 2^70 + n, next_prime(p)) % 7",
         "sum(k in 1..=n: powmod(k, 2^200 + k, 3^150)) % 7",
         "sum(k in 1..=n: fib(2^200 + k) % 3^150) % 7",
+        "count(k in 1..=n: is_prime(2^256 - 5*k - 1))",
+        "sum(k in 1..=n: powmod(k, 2^256 - k, 2^256 - k)) % 7",
+        "sum(k in 1..=n: (fib(2^256 - k) + 3^k) % (2^256 - k)) % 7",
     ] {
         // Each step of the scan doubles the work of a point.
         let statement = format!("for d in 0..=10^6: let n = 2^min(d, 15): {body} >= 0");

@@ -16,7 +16,7 @@ use crate::{
             ScalarOperation, ScalarStep, WordInterval,
         },
         divisor::WordDivisor,
-        wide::FourLimbs,
+        wide::{LIMBS_MAX, SignedLimbs},
     },
     routine::{BallOperation, IntegerBounds, Operation, RegisterWidth},
 };
@@ -87,7 +87,7 @@ fn nonzero_limbs(bounds: &IntegerBounds) -> usize {
 impl StepEmitter<'_> {
     pub(super) fn constant_number(&self, value: &Integer) -> LaneNumber {
         let bounds = IntegerBounds::exactly(value.clone());
-        let limbs = FourLimbs::of_integer(value).expect("a constant fits 256 bits").0;
+        let limbs = SignedLimbs::<LIMBS_MAX>::of_integer(value).expect("a constant fits a register").0;
         let limbs =
             limbs[..limb_count(&bounds)].iter().map(|limb| self.constant(limb.cast_signed())).collect();
         LaneNumber { limbs, bounds }

@@ -1,4 +1,4 @@
-//! Bounds what [`quick_test`](super::quick_test) charges for a number from 2^64 to 2^256, for the routines.
+//! Bounds what [`quick_test`](super::quick_test) charges for a number from 2^64 to 2^287, for the routines.
 
 use super::modular::power_units;
 use crate::{

@@ -12,7 +12,7 @@ use rug::Integer;
 use super::{Lowering, number::Number, prime_steps::RangeTurn, totals::Total, values::CountedValues};
 use crate::{
     routine::{
-        bounds::{IntegerBounds, RegisterWidth},
+        bounds::IntegerBounds,
         builder::Bounded,
         code::{Instruction, Operation, Register},
     },
@@ -107,7 +107,7 @@ impl Lowering<'_> {
         let old = Bounded::register(state, IntegerBounds::boolean(), is_guessed);
         let operation = Operation::Binary(operator);
         let new =
-            self.builder.compute(operation, &[&old, operand], bounds, is_guessed, RegisterWidth::I256)?;
+            self.builder.compute(operation, &[&old, operand], bounds, is_guessed, self.builder.width_max)?;
         self.builder.set_bounds(state, new.bounds.clone());
         self.builder.assign(state, &new)?;
         Some(new)

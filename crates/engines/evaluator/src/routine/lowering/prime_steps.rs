@@ -193,8 +193,9 @@ impl Lowering<'_> {
             .then(|| with_passed(turn.code, &tests))
     }
 
-    /// Returns the partner with the largest base among those that must be prime for `code` to change anything. Appends
-    /// the code for that base.
+    /// Finds a test `is_prime(base + factor * counter)` that guards all effects of `code`, so that the loop can skip the
+    /// primes at which it fails. Of several such tests, it takes the one with the largest base. Appends the code that
+    /// computes that base.
     fn needed_partner(&mut self, turn: &RangeTurn<'_>, code: &[Instruction]) -> Option<Partner> {
         let needed = primality_tests(code).filter(|(target, _)| self.setting(turn).is_idle(code, &[*target]));
         let arguments: Vec<&Operand> = needed.map(|(_, argument)| argument).collect();
@@ -251,7 +252,7 @@ impl Lowering<'_> {
         let is_in_range = self.builder.compare(Comparison::LessOrEqual, &prime, &last)?;
         let condition = self.while_open(&is_in_range, turn.open_state)?;
         let test = self.builder.close();
-        let step = Instruction::Assign { target: turn.counter, source: prime.to_operand()? };
+        let step = Instruction::Assign { target: turn.counter, source: self.builder.operand(&prime)? };
         let body = std::iter::once(step).chain(code).collect();
         self.builder.push(Instruction::Loop { test, condition, body, turn_units: turn.units });
 
@@ -292,7 +293,7 @@ impl Lowering<'_> {
         let count = builder.restricted(&count, &counts)?;
         let spent = builder.binary(BinaryOperator::Multiply, &count, &Bounded::constant(units))?;
         let spent = builder.narrow(&spent, RegisterWidth::I64)?;
-        builder.push(Instruction::Spend(spent.to_operand()?));
+        builder.push(Instruction::Spend(builder.operand(&spent)?));
         Some(count)
     }
 }

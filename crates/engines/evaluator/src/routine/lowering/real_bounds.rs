@@ -80,7 +80,7 @@ impl Lowering<'_> {
 
     /// Lowers a bound into code of its own, which guesses nothing. Its work counts as that of the point.
     fn bound_code(&mut self, steps: &[PostfixStep]) -> Option<(BoundCode, Real)> {
-        let mut builder = RoutineBuilder::new(RegisterWidth::I128);
+        let mut builder = RoutineBuilder::new(RegisterWidth::I128, RegisterWidth::I256);
         builder.registers = self.builder.registers[..self.point.len()].to_vec();
         let outer = std::mem::replace(&mut self.builder, builder);
         let expectation = std::mem::replace(&mut self.expectation, Expectation::Long);
@@ -88,8 +88,8 @@ impl Lowering<'_> {
         self.expectation = expectation;
         let mut builder = std::mem::replace(&mut self.builder, outer);
         let bound = bound?;
-        let code =
-            BoundCode { code: builder.close(), registers: builder.registers, ball: bound.ball.to_operand()? };
+        let ball = builder.operand(&bound.ball)?;
+        let code = BoundCode { code: builder.close(), registers: builder.registers, ball };
         Some((code, bound))
     }
 

@@ -77,7 +77,8 @@ impl Lowering<'_> {
             return Ball::of_exact(&constant.into()).map(|ball| Bounded::constant(ball.to_bits()));
         }
         let is_word = integer.bounds.width() <= RegisterWidth::I64;
-        self.builder.ball(if is_word { B::OfWord } else { B::OfWideInteger }, &[integer])
+        let integer = self.builder.narrow(integer, RegisterWidth::I256)?;
+        self.builder.ball(if is_word { B::OfWord } else { B::OfWideInteger }, &[&integer])
     }
 
     /// Returns the result of a step, and counts the work for enclosing it.

@@ -29,7 +29,7 @@ fn is_word(value: &Bounded) -> bool {
 
 impl Lowering<'_> {
     pub(super) fn remainder(&mut self, dividend: &Expression, divisor: &Expression) -> Option<Bounded> {
-        // Exact arithmetic evaluates all terms first. Its costs are known where they fit 256 bits.
+        // Exact arithmetic evaluates all terms first. Its costs are known where they fit a register.
         let parts = dividend.dividend_parts();
         let mut terms = Vec::new();
         for part in &parts {

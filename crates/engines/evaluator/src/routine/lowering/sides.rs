@@ -78,7 +78,7 @@ impl Lowering<'_> {
             } else {
                 let subtraction = Operation::Binary(BinaryOperator::Subtract);
                 let positive = IntegerBounds::new(1, &denominator.bounds.max);
-                builder.compute(subtraction, &[denominator, &above], &positive, false, RegisterWidth::I256)?
+                builder.compute(subtraction, &[denominator, &above], &positive, false, builder.width_max)?
             };
             let both =
                 [builder.narrow(&above, RegisterWidth::I128)?, builder.narrow(&below, RegisterWidth::I128)?];

@@ -22,7 +22,7 @@ use crate::{
     words::{self, PROVEN_END},
 };
 
-/// The most that exact arithmetic charges for a call or a part of a dividend on integers of up to 256 bits, apart from
+/// The most that exact arithmetic charges for a call or a part of a dividend on integers below 2^287, apart from
 /// the turns of a modular power and from tests of primality. The costliest is a factorial of twice that size.
 pub(super) const WIDE_CALL_UNITS: u64 = 2500;
 
@@ -43,14 +43,16 @@ pub(super) struct RoutineList {
 }
 
 impl RoutineSource<'_> {
-    /// Returns the wide routines if the scan is known to need them. Otherwise one of them follows those without balls,
-    /// provided that the bounds allow wide operands.
+    /// Returns the wide routines if the scan is known to need them, or has no others. Otherwise one of them follows those
+    /// without balls, provided that the bounds allow wide operands.
     pub(super) fn routines_of(self, part: RoutinePart) -> Vec<(Expectation, Routine)> {
         let RoutineList { mut routines, need } = self.routine_list(part, false);
         let choices = self.rules.choices;
         let has_known_costs =
             choices.costs == Costs::Flat && choices.primality_test == PrimalityTest::Unbounded;
-        if need == WideNeed::Never || !has_known_costs {
+        // The usual translation may have failed at a number of 256 bits, which only the wide one holds.
+        let may_need_wide = need != WideNeed::Never || routines.is_empty();
+        if !may_need_wide || !has_known_costs {
             return routines;
         }
         let wide = self.routine_list(part, true).routines;
@@ -107,11 +109,11 @@ impl Lowering<'_> {
         self.is_wide
     }
 
-    /// Like [`Self::word_term`], but a wide routine keeps 256 bits.
+    /// Like [`Self::word_term`], but a wide routine keeps all bits that a register holds.
     pub(super) fn wide_term(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
         let value = self.term(steps)?;
         let is_wide = self.goes_wide(&value.bounds, &RegisterWidth::I128.bounds());
-        self.builder.narrow(&value, if is_wide { RegisterWidth::I256 } else { RegisterWidth::I128 })
+        self.builder.narrow(&value, if is_wide { self.builder.width_max } else { RegisterWidth::I128 })
     }
 
     /// Returns the end of a range. A wide routine lowers it to `unreached`, before which the budget runs out. The variable
@@ -122,7 +124,7 @@ impl Lowering<'_> {
             return Some(end);
         }
         let is_near = self.builder.compare(Comparison::Less, &end, &Bounded::constant(&unreached))?;
-        let near = end.within(&IntegerBounds::new(RegisterWidth::I256.bounds().min, &unreached));
+        let near = end.within(&IntegerBounds::new(self.builder.width_max.bounds().min, &unreached));
         let Some(near) = near else { return Some(Bounded::constant(unreached)) };
         self.branch(&is_near, &mut |_, is_near| {
             Some(if is_near { near.clone() } else { Bounded::constant(&unreached) })
@@ -215,7 +217,7 @@ impl Lowering<'_> {
             operands,
             &bounds,
             modulus.is_guessed,
-            RegisterWidth::I256,
+            self.builder.width_max,
         )
     }
 
@@ -254,7 +256,7 @@ impl Lowering<'_> {
     /// Counts `units` at the points that get here.
     fn spend(&mut self, units: &Bounded) -> Option<()> {
         let units = self.builder.narrow(units, RegisterWidth::I64)?;
-        self.builder.push(Instruction::Spend(units.to_operand()?));
+        self.builder.push(Instruction::Spend(self.builder.operand(&units)?));
         Some(())
     }
 }

@@ -22,7 +22,7 @@ pub const SIEVED_FACTOR_BITS: u32 = 44;
 const TURNS_SHARE: u64 = 2;
 /// Trial division tries one in this many numbers.
 const NUMBERS_PER_DIVISOR: u64 = 3;
-/// A prime takes a modular power for each of so many bases: in a limb, in a word, and beyond.
+/// The number of Miller-Rabin bases with which a kernel proves a prime of up to 32 bits, of up to 64 bits, and of more.
 const BASES: [u64; 3] = [3, 7, 13];
 
 /// Why a kernel hands a point back. Its display is a clause.
@@ -324,7 +324,7 @@ fn binary(operator: BinaryOperator, left: &Integer, right: &Integer) -> Option<I
         BinaryOperator::Power => {
             let exponent = right.to_u32()?;
             let is_unit = left.significant_bits() <= 1;
-            left.pow(if is_unit { exponent } else { exponent.min(RegisterWidth::I256.bits()) }).into()
+            left.pow(if is_unit { exponent } else { exponent.min(RegisterWidth::I288.bits()) }).into()
         }
         _ if right.is_zero() => return None,
         BinaryOperator::Divide if !left.is_divisible(right) => return None,

@@ -9,8 +9,8 @@ use super::{
 };
 
 pub(super) const WORD_BITS: u32 = u64::BITS;
-/// A dividend is folded by half limbs if its divisor has at most this many bits. The 16 products of the widest dividend
-/// then have a sum that fits one limb.
+/// A dividend is folded by half limbs if its divisor has at most this many bits. The 16 products of a dividend of 256
+/// bits then have a sum that fits one limb.
 const SMALL_DIVISOR_BITS_MAX: u32 = 12;
 
 /// A caller that reads only one of the two does not pay for the other.

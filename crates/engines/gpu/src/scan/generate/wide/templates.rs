@@ -7,7 +7,8 @@ use evaluator::routine::Routine;
 
 use crate::scan::{generate::limbs::LIMB_BITS, sieve::SievePlan};
 
-pub(super) const LIMB_COUNTS: RangeInclusive<usize> = 3..=8;
+/// The highest count holds any register. `wide_modulus.wgsl` names it for exponents and for long bases.
+pub(super) const LIMB_COUNTS: RangeInclusive<usize> = 3..=9;
 
 const MODULUS: &str = include_str!("../../../../../../../shaders/scan/wide_modulus.wgsl");
 const SIEVE: &str = include_str!("../../../../../../../shaders/scan/wide_sieve.wgsl");
@@ -17,7 +18,10 @@ static MODULI: LazyLock<String> = LazyLock::new(|| {
     LIMB_COUNTS.map(for_count).collect()
 });
 
-/// Returns the functions that `shaders/scan/sieve.wgsl` lacks, and those that a wide routine may call.
+/// Returns the WGSL that depends on the size of the routine's numbers.
+///
+/// `shaders/scan/sieve.wgsl` calls `leading_limb` and `survivor_passes`, which are defined here: for values beyond 64 bits
+/// if a line of the sieve is wide, and otherwise for words. A wide routine also gets modular arithmetic for each limb count.
 pub(in crate::scan::generate) fn functions(routine: &Routine, sieve: &SievePlan) -> String {
     let has_wide_line = sieve.lines.iter().any(|line| line.is_wide);
     let (limb, passes) = if has_wide_line {
@@ -72,7 +76,7 @@ fn limb_functions(count: usize) -> String {
         limbwise("select_N(a: Limbs_N, b: Limbs_N, takes_b: bool) -> Limbs_N", &|index| {
             format!("select(a[{index}], b[{index}], takes_b)")
         }),
-        limbwise("low_limbs_N(a: Limbs_8) -> Limbs_N", &|index| format!("a[{index}]")),
+        limbwise("low_limbs_N(a: Limbs_9) -> Limbs_N", &|index| format!("a[{index}]")),
         limbwise("halved_N(a: Limbs_N) -> Limbs_N", &halved),
         limbwise("power_of_two_N(position: u32) -> Limbs_N", &|index| {
             format!("u32((position >> 5u) == {index}u) << (position & 31u)")
