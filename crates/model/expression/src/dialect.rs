@@ -74,6 +74,8 @@ impl Feature {
     pub(crate) const REAL_BOUNDS: Self = Self(Dialect::Tenth);
     /// Kernels add up running sums of integers.
     pub(crate) const KERNEL_SUMS: Self = Self(Dialect::Tenth);
+    /// Kernels take integer literals from 2^127 on, such as a modulus of 256 bits.
+    pub(crate) const KERNEL_LONG_LITERALS: Self = Self(Dialect::Tenth);
     /// A request without a header may be for any statement that a plan could cut from its text.
     pub(crate) const WHOLE_REQUESTS: Self = Self(Dialect::Tenth);
 }

@@ -59,9 +59,13 @@ fn a_card_runs_what_is_promised() {
 
 #[test]
 fn a_card_runs_moduli_of_256_bits_however_they_are_written() {
-    // The first two share one kernel.
+    // The first four share one kernel.
     for statement in [
         "count(n in 1..=10^7: powmod(n, (2^256 - 2^32 - 978) // 2, 2^256 - 2^32 - 977) == 1)",
+        "count(n in 1..=10^7: powmod(n, (2^256 - 2^32 - 978) // 2, \
+         115792089237316195423570985008687907853269984665640564039457584007908834671663) == 1)",
+        "count(n in 1..=10^7: powmod(n, (2^256 - 2^32 - 978) // 2, \
+         0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEFFFFFC2F) == 1)",
         "let p = 2^256 - 2^32 - 977: count(n in 1..=10^7: powmod(n, (p - 1) / 2, p) == 1)",
         "count(n in 1..=10^7: let m = 2^256 - n: powmod(3, n, m) > m // 2)",
         "count(n in 1..=10^7: (-n)^3 % (2^256 - 2^32 - 977) > 2^255)",

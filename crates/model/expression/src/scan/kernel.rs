@@ -66,6 +66,13 @@ impl fmt::Display for KernelObstacle {
 /// The weight of some code, or what keeps it from a kernel.
 type Weight = Result<usize, KernelObstacle>;
 
+/// The literals that a kernel takes, besides the integers below 2^127.
+#[derive(Debug, Clone, Copy)]
+struct KernelLiterals {
+    short_decimals: bool,
+    long_integers: bool,
+}
+
 impl Scan {
     /// Returns whether a GPU can evaluate the filter and the body.
     #[must_use]
@@ -87,6 +94,10 @@ impl Scan {
         let has_range = |values: &Values| matches!(values, Values::Range { .. } | Values::Open { .. });
         let constants = SlotSets::of_constants(&self.constants, &fold_constants(&self.constants));
         let takes_fractions = self.dialect.has_feature(Feature::KERNEL_FRACTIONS) && !self.has_real_terms();
+        let literals = KernelLiterals {
+            short_decimals: takes_fractions,
+            long_integers: self.dialect.has_feature(Feature::KERNEL_LONG_LITERALS),
+        };
         Some(if self.header.recurrence.is_some() {
             KernelObstacle::Recurrence
         } else if self.running.is_some() && !self.has_kernel_sums() {
@@ -101,12 +112,12 @@ impl Scan {
             KernelObstacle::RealConstant
         } else {
             return self
-                .weight(takes_fractions)
+                .weight(literals)
                 .map_or_else(Some, |weight| (weight > WEIGHT_MAX).then_some(KernelObstacle::TooLong));
         })
     }
 
-    fn weight(&self, takes_fractions: bool) -> Weight {
+    fn weight(&self, literals: KernelLiterals) -> Weight {
         let expressions =
             self.body.written_out(&self.header.filter, STEPS_MAX).ok_or(KernelObstacle::TooLong)?;
         let forms = || expressions.iter().flat_map(|expression| expression.forms());
@@ -116,33 +127,29 @@ impl Scan {
         };
         let weight = |expression: &&Expression| {
             if is_dividend(expression) {
-                return expression
-                    .dividend_parts()
-                    .into_iter()
-                    .map(|part| part_weight(part, takes_fractions))
-                    .sum();
+                return expression.dividend_parts().into_iter().map(|part| part_weight(part, literals)).sum();
             }
             let power_tests =
                 expression.formulas().iter().filter(|formula| matches!(formula, LogicFormula::IsPower(_)));
-            Ok(power_tests.count() * FUNCTION_WEIGHT + term_weight(expression.steps(), takes_fractions)?)
+            Ok(power_tests.count() * FUNCTION_WEIGHT + term_weight(expression.steps(), literals)?)
         };
         expressions.iter().map(weight).sum()
     }
 }
 
-fn part_weight(part: DividendPart<'_>, takes_fractions: bool) -> Weight {
+fn part_weight(part: DividendPart<'_>, literals: KernelLiterals) -> Weight {
     Ok(match part {
-        DividendPart::Exact(steps) => PART_WEIGHT + term_weight(steps, takes_fractions)?,
+        DividendPart::Exact(steps) => PART_WEIGHT + term_weight(steps, literals)?,
         DividendPart::Binary(BinaryOperator::Multiply) => FUNCTION_WEIGHT,
         DividendPart::Negate | DividendPart::Binary(_) => PART_WEIGHT,
-        DividendPart::Power(steps) => POWER_WEIGHT + term_weight(steps, takes_fractions)?,
-        DividendPart::Fib(steps) => FIB_WEIGHT + term_weight(steps, takes_fractions)?,
+        DividendPart::Power(steps) => POWER_WEIGHT + term_weight(steps, literals)?,
+        DividendPart::Fib(steps) => FIB_WEIGHT + term_weight(steps, literals)?,
         // Its loop soon has more turns than a kernel may take.
         DividendPart::Factorial(_) => return Err(KernelObstacle::Unsupported(Function::Factorial.name())),
     })
 }
 
-fn term_weight(steps: &[PostfixStep], takes_fractions: bool) -> Weight {
+fn term_weight(steps: &[PostfixStep], literals: KernelLiterals) -> Weight {
     let weight = |step: &PostfixStep| match step {
         PostfixStep::Integer(_) | PostfixStep::Variable(_) | PostfixStep::Negate | PostfixStep::Binary(_) => {
             Ok(0)
@@ -156,7 +163,8 @@ fn term_weight(steps: &[PostfixStep], takes_fractions: bool) -> Weight {
             Form::Hypergeometric { .. } => Err(KernelObstacle::Unsupported(HYPERGEOMETRIC)),
             _ => Ok(0),
         },
-        PostfixStep::Number(number) if takes_fractions && is_short_decimal(number) => Ok(0),
+        PostfixStep::Number(number) if literals.short_decimals && is_short_decimal(number) => Ok(0),
+        PostfixStep::Number(number) if literals.long_integers && is_long_integer(number) => Ok(0),
         PostfixStep::Number(number) => number.to_integer().map(|_| 0).ok_or(KernelObstacle::RealNumber),
         PostfixStep::Constant(constant) => Err(KernelObstacle::Unsupported(constant.name())),
         PostfixStep::Call(function) => {
@@ -170,6 +178,13 @@ fn term_weight(steps: &[PostfixStep], takes_fractions: bool) -> Weight {
 fn is_short_decimal(number: &Number) -> bool {
     const DIGITS_MAX: u8 = 18;
     number.digits.len() <= DIGITS_MAX.into() && (-i64::from(DIGITS_MAX)..0).contains(&number.exponent)
+}
+
+/// Returns whether it is an integer with at most as many digits as 2^256.
+fn is_long_integer(number: &Number) -> bool {
+    const DIGITS_MAX: usize = 78;
+    usize::try_from(number.exponent)
+        .is_ok_and(|zeros| number.digits.len().saturating_add(zeros) <= DIGITS_MAX)
 }
 
 fn reducer_weight(reducer: Reducer, header: &Header) -> Weight {

@@ -187,6 +187,23 @@ fn a_scan_of_integers_has_a_kernel() {
 }
 
 #[test]
+fn a_literal_of_256_bits_has_a_kernel_from_the_tenth_dialect_on() {
+    for (literal, dialect, has_kernel) in [
+        ("9".repeat(38), Dialect::Ninth, true),
+        ("9".repeat(39), Dialect::Ninth, false),
+        ("9".repeat(78), Dialect::Tenth, true),
+        ("9".repeat(79), Dialect::Tenth, false),
+        (format!("0x{}", "F".repeat(64)), Dialect::Tenth, true),
+        ("1e77".to_owned(), Dialect::Tenth, true),
+        ("1e78".to_owned(), Dialect::Tenth, false),
+    ] {
+        let text = format!("find n in 1..10^6: powmod(3, n, {literal}) == 1");
+        let scan = parse_scan(&text, dialect).expect("a statement").expect("a scan");
+        assert_eq!(scan.has_kernel(), has_kernel, "{text} in {dialect:?}");
+    }
+}
+
+#[test]
 fn a_search_has_a_kernel_or_says_why_not() {
     let powers = ["2^n % 7"; 5].join(" + ");
     for (text, obstacle) in [
