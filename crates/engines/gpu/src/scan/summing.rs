@@ -1,7 +1,7 @@
 //! Computes a batch with running sums, in three steps on the card's [columns](super::columns).
 //!
-//! The CPU samples the runs of terms as it samples the runs of points, and adds up those that the card defers. The points
-//! of such a run are deferred too.
+//! The CPU spot-checks the card's reports, both on the terms of the sums and on the points. If the card defers a run of
+//! terms, the CPU adds up those terms. The column then lacks the sums for that run, so the points of the run are deferred too.
 
 use std::sync::Arc;
 

@@ -23,7 +23,7 @@ use crate::comparison::Compared;
 /// How large a job gets if no search ends early.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct JobSize {
-    /// With those that the job gains while it runs.
+    /// The total number of tasks, including those that later stages add while the job runs.
     pub(crate) tasks: u64,
     pub(crate) certificate_bytes: u64,
 }

@@ -82,7 +82,7 @@ impl ExpressionPlan {
 }
 
 impl StatementForecast {
-    /// Says why this statement, one of so many, is not run on a GPU.
+    /// Says why this statement is not run on a GPU. The message gives its number if `statements` is more than 1.
     fn obstacle_among(&self, statements: usize) -> Option<String> {
         let obstacle = self.gpu_obstacle.as_ref()?;
         Some(match statements {
