@@ -10,7 +10,7 @@ use expression::{BinaryOperator, Function};
 
 use super::{
     code::{Instruction, Operand, Operation, Register, Routine},
-    linear::LinearArgument,
+    linear::{LinearArgument, Progression},
     points::PointRun,
 };
 
@@ -43,6 +43,11 @@ impl NearbyLine {
         let first = values.at(offset)?;
         let last = values.at(offset.checked_add(points.checked_sub(1)?)?)?;
         Some([first.min(last), first.max(last)].map(|end| end / i128::from(self.divisor)))
+    }
+
+    /// Returns the line's values on `run`, before their division.
+    pub(crate) fn dividends(&self, run: &PointRun) -> Option<Progression> {
+        self.dividend.on_run(run)
     }
 
     /// Returns by how much the line moves from one point of `run` to the next, rounded up.

@@ -86,6 +86,20 @@ fn windows_join_along_a_run() {
     assert_eq!((totals.checksum, totals.hits), (exact.checksum.into(), exact.hits));
 }
 
+#[test]
+fn a_window_that_reaches_ahead_serves_the_next_blocks() {
+    // The lines rise and fall, and each passes the ends of several windows.
+    for line in ["10^9 + 30*n", "10^9 - 30*n", "(3*10^9 + 90*n) // 3"] {
+        let term = format!("first(p in 2..: is_prime(p) and is_prime({line} - p))");
+        let task = whole_task(&format!("sum(n in 0..6000: {term})"));
+        let control = Control::default();
+        let blocks =
+            scan::scan_task(&task, ScanProgress::default(), &CpuOnly, &mut |_| {}, &control).unwrap();
+        let exact = task.blocks().map(|block| scan::scan_block_exactly(&task, block, 0, &control).unwrap());
+        assert_eq!(blocks, exact.collect::<Vec<_>>(), "{line}");
+    }
+}
+
 /// Returns the operation by which the statement's first loop steps through primes.
 fn step_of(body: &str) -> Option<Operation> {
     fn in_code(code: &[Instruction], is_test: bool) -> Option<Operation> {

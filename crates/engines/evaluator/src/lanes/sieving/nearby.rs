@@ -2,13 +2,17 @@
 //! line from a complete window of primes around it.
 //!
 //! A call first tests its arguments one by one, and counts those near the line. It gets a window once that count, taken
-//! over the rest of the run, pays for one. If many arguments then lie beyond the window's margins, it gets a wider one.
+//! over the points that it expects, pays for one. If many arguments then lie beyond the window's margins, it gets a wider one.
 
 use std::{cell::Cell, sync::Arc};
 
 use expression::Function;
 
-use super::{BlockSieves, NEIGHBOUR_TESTS, RunLanes, span::PRIME_TERMS_MAX};
+use super::{
+    BlockSieves, NEIGHBOUR_TESTS, RunLanes,
+    outlook::{CallPlace, Outlook},
+    span::PRIME_TERMS_MAX,
+};
 use crate::{
     lanes::{
         candidates::CandidateMask,
@@ -121,15 +125,29 @@ impl NearbyWindow {
         let needed = odd_terms(here, margin)?;
         let source = sieves.source;
         let window = sieves.known_window(needed).or_else(|| {
-            let rest = part.run.length - part.offsets.start;
-            let wanted = if part.run.outer.is_empty() { rest.max(POINTS_MIN) } else { rest };
-            let fitting = u128::from(2 * PRIME_TERMS_MAX) / line.stride(part.run)?.max(1);
-            let points =
-                u32::try_from(fitting.min(wanted.into())).ok().filter(|points| *points >= part_points)?;
-            let terms = odd_terms(line.ends(part.run, part.offsets.start, points)?, margin)?;
+            let offset = part.offsets.start;
+            let rest = part.run.length - offset;
+            let stride = u64::try_from(line.stride(part.run)?).ok()?.max(1);
+            let place = CallPlace {
+                call: missed.step.call,
+                argument: line.dividends(part.run)?,
+                run: part.run,
+                offset,
+            };
+            let outlook = Outlook::of(place, source.row, source.store);
+            let ahead = outlook.as_ref().map_or(0, |outlook| source.points_ahead(needed, stride, outlook));
+            let least = if part.run.outer.is_empty() { rest.max(POINTS_MIN) } else { rest };
+            let fitting = 2 * PRIME_TERMS_MAX / stride;
+            let points = u32::try_from(ahead.max(least.into()).min(fitting))
+                .ok()
+                .filter(|points| *points >= part_points)?;
+            let terms = odd_terms(line.ends(part.run, offset, points)?, margin)?;
             let near_misses = self.misses * near.len() as u64 / distances.len() as u64;
             let calls = near_misses.saturating_mul(points.into()) / u64::from(part_points);
             let window = source.complete_primes(terms, calls.saturating_mul(missed.tests_per_call()))?;
+            if let Some(outlook) = outlook {
+                outlook.pass(rest.min(points).into());
+            }
             Some(if points > rest { source.store.prime_windows.add(window) } else { Arc::new(window) })
         })?;
         self.margin = margin;

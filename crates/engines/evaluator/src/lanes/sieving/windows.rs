@@ -162,6 +162,20 @@ impl WindowSource<'_> {
             .then(|| self.store.base.with(limit, |primes| PrimeWindow::new(terms, primes, is_complete)))
     }
 
+    /// Returns how many points a complete window that begins with `first` should cover, whatever the length of the run. Its line
+    /// moves by `stride` for each point.
+    ///
+    /// Each window must find the first multiples of all its sieving primes. So it reaches ahead until that takes only a third of
+    /// its time. A window whose survivors are tested gains nothing by its length.
+    pub(super) fn points_ahead(self, first: Terms, stride: u64, outlook: &Outlook) -> u64 {
+        let start_ns = start_ns(first);
+        let kept_terms = 8 * self.share(self.store.prime_windows.bytes_max);
+        let expected_terms = outlook.points.saturating_mul(stride) / 2;
+        let terms = (2 * start_ns).min(PRIME_TERMS_MAX).min(kept_terms).min(expected_terms);
+        let is_sieved = first.last().isqrt() <= BasePrimes::MAX && start_ns + terms <= terms * TESTED_TERM_NS;
+        if is_sieved { 2 * terms / stride } else { 0 }
+    }
+
     /// Returns a complete window, if making it is quicker than `tests` primality tests. Far out, or in a short window,
     /// it is quicker to test the survivors of a shallow sieve than to sieve up to the square root.
     pub(super) fn complete_primes(self, terms: Terms, tests: u64) -> Option<PrimeWindow> {
