@@ -91,7 +91,7 @@ fn a_window_that_reaches_ahead_serves_the_next_blocks() {
     // The lines rise and fall, and each passes the ends of several windows.
     for line in ["10^9 + 30*n", "10^9 - 30*n", "(3*10^9 + 90*n) // 3"] {
         let term = format!("first(p in 2..: is_prime(p) and is_prime({line} - p))");
-        let task = whole_task(&format!("sum(n in 0..6000: {term})"));
+        let task = first_points(&format!("sum(n in 0..10^6: {term})"), 6000);
         let control = Control::default();
         let blocks =
             scan::scan_task(&task, ScanProgress::default(), &CpuOnly, &mut |_| {}, &control).unwrap();
