@@ -25,7 +25,7 @@ use crate::{
 #[error("the computation was cancelled")]
 pub struct Cancelled;
 
-/// The kind of operation whose result is checked modulo a prime.
+/// The kind of operation whose result is checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Site {
     /// A leaf of a binary splitting or of a product tree.
@@ -37,9 +37,12 @@ pub enum Site {
     /// Any other big-integer product, sum or shift.
     Arithmetic,
     RadixConversion,
+    /// A piece of a power modulo a long number.
+    ModularPower,
 }
 
 impl Site {
+    /// The sites in a computation of digits.
     pub const ALL: [Self; 6] =
         [Self::Leaf, Self::Merge, Self::Division, Self::Root, Self::Arithmetic, Self::RadixConversion];
 
@@ -51,23 +54,26 @@ impl Site {
             Self::Root => "root",
             Self::Arithmetic => "arithmetic",
             Self::RadixConversion => "radix conversion",
+            Self::ModularPower => "modular power",
         }
     }
 }
 
-/// A result failed its residue check twice, so this machine's CPU or memory is faulty, overclocked or
+/// A result failed its check twice, so this machine's CPU or memory is faulty, overclocked or
 /// overheated.
 ///
 /// The caller must not give this machine any further work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this machine computes wrongly: the result of a {} failed its check modulo the prime {prime}, and so did its \
+    "this machine computes wrongly: the result of a {} failed its check{}, and so did its \
      retry; take the machine out of service and test its memory and CPU",
-    site.name()
+    site.name(),
+    prime.map(|prime| format!(" modulo the prime {prime}")).unwrap_or_default()
 )]
 pub struct HardwareFault {
     pub site: Site,
-    pub prime: u64,
+    /// `None` if the check uses no prime.
+    pub prime: Option<u64>,
 }
 
 /// Why a checked computation ended early.
@@ -114,10 +120,14 @@ pub struct Control(Arc<ControlState>);
 
 #[derive(Debug, Default)]
 struct ControlState {
-    cancelled: Arc<AtomicBool>,
+    ending: Arc<Ending>,
     has_low_thresholds: AtomicBool,
     has_slip: AtomicBool,
     permille: AtomicU16,
+    /// The progress without that of the running steps.
+    finished_permille: AtomicU16,
+    /// The share of the whole computation that one long step stands for.
+    step_permille: AtomicU16,
     /// The shares of the whole computation before and after the current part, in thousandths.
     permille_around: [AtomicU16; 2],
     phases: Mutex<Vec<Phase>>,
@@ -133,6 +143,20 @@ struct ControlState {
     host_work: AtomicU64,
     extension: OnceLock<Box<dyn Any + Send + Sync>>,
     pieces: OnceLock<Arc<dyn PieceSource>>,
+    power_hooks: PowerHooks,
+}
+
+#[derive(Debug, Default)]
+struct Ending {
+    is_cancelled: AtomicBool,
+    fault: OnceLock<HardwareFault>,
+}
+
+/// [`crate::modular`] defines the types of these hooks, and sets them.
+#[derive(Debug, Default)]
+pub(crate) struct PowerHooks {
+    pub(crate) engine: OnceLock<Box<dyn Any + Send + Sync>>,
+    pub(crate) oracle: OnceLock<Box<dyn Any + Send + Sync>>,
 }
 
 /// A named part of a computation.
@@ -157,10 +181,20 @@ impl Control {
         Self(Arc::new(ControlState { drill: Some(drill), ..ControlState::default() }))
     }
 
-    /// Returns the control of a short computation on the side, which shares only the cancellation with this one.
+    /// Returns the control of a short computation on the side, which shares only the cancellation and the fault with this one.
     #[must_use]
     pub fn aside(&self) -> Self {
-        Self(Arc::new(ControlState { cancelled: Arc::clone(&self.0.cancelled), ..ControlState::default() }))
+        Self(Arc::new(ControlState { ending: Arc::clone(&self.0.ending), ..ControlState::default() }))
+    }
+
+    /// Like [`Control::aside`], with the same thresholds.
+    pub(crate) fn aside_with_thresholds(&self) -> Self {
+        let aside = self.aside();
+        aside
+            .0
+            .has_low_thresholds
+            .store(self.0.has_low_thresholds.load(Ordering::Relaxed), Ordering::Relaxed);
+        aside
     }
 
     /// Makes a computation that has not begun treat short numbers as it treats long ones, so that a test reaches
@@ -284,9 +318,24 @@ impl Control {
         self.0.pieces.get().map(|pieces| &**pieces)
     }
 
+    pub(crate) fn power_hooks(&self) -> &PowerHooks {
+        &self.0.power_hooks
+    }
+
     /// Asks the computation to stop at its next check.
     pub fn cancel(&self) {
-        self.0.cancelled.store(true, Ordering::Relaxed);
+        self.0.ending.is_cancelled.store(true, Ordering::Relaxed);
+    }
+
+    /// Cancels the computation because of a fault, in a part that can end only by cancellation.
+    pub fn report_fault(&self, fault: HardwareFault) {
+        let _ = self.0.ending.fault.set(fault);
+        self.cancel();
+    }
+
+    /// Returns the fault that has cancelled the computation.
+    pub fn fault(&self) -> Option<HardwareFault> {
+        self.0.ending.fault.get().copied()
     }
 
     /// A cancellation point. Computations call it at least every few hundred milliseconds.
@@ -295,13 +344,28 @@ impl Control {
     /// [`Cancelled`] once [`Control::cancel`] has been called.
     #[inline]
     pub fn check(&self) -> Result<(), Cancelled> {
-        if self.0.cancelled.load(Ordering::Relaxed) { Err(Cancelled) } else { Ok(()) }
+        if self.0.ending.is_cancelled.load(Ordering::Relaxed) { Err(Cancelled) } else { Ok(()) }
     }
 
     /// Reports the progress of the current part in thousandths. Progress never decreases.
     #[inline]
     pub fn set_permille(&self, permille: u16) {
-        self.0.permille.fetch_max(self.permille_of_whole(permille), Ordering::Relaxed);
+        let permille = self.permille_of_whole(permille);
+        self.0.finished_permille.fetch_max(permille, Ordering::Relaxed);
+        self.0.permille.fetch_max(permille, Ordering::Relaxed);
+    }
+
+    /// Says that the current part has `count` values, each of which may take a long step, such as a modular power.
+    pub fn expect_steps(&self, count: u128) {
+        let span = self.permille_of_whole(1000) - self.permille_of_whole(0);
+        self.0.step_permille.store(span / u16::try_from(count.max(1)).unwrap_or(u16::MAX), Ordering::Relaxed);
+    }
+
+    /// Reports the progress within a long step. That never completes the computation, since more steps may follow.
+    pub fn set_step_progress(&self, done: u64, total: u64) {
+        let within = u64::from(self.0.step_permille.load(Ordering::Relaxed)) * done / total.max(1);
+        let permille = u64::from(self.0.finished_permille.load(Ordering::Relaxed)) + within;
+        self.0.permille.fetch_max(u16::try_from(permille.min(999)).unwrap_or(0), Ordering::Relaxed);
     }
 
     #[inline]

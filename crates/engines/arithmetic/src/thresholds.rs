@@ -28,6 +28,10 @@ pub struct Thresholds {
     pub card_start_words: u64,
     /// Two factors in the host's memory are worth copying to a card and back if each has this many limbs.
     pub offload_words: usize,
+    /// A card computes powers modulo numbers of at least this many bits.
+    pub card_power_bits: u32,
+    /// The host checks such a power after this many pieces of its exponent.
+    pub card_stretch_pieces: u32,
 }
 
 impl Thresholds {
@@ -43,6 +47,8 @@ impl Thresholds {
         card_bits: 1 << 16,
         card_start_words: 1 << 13,
         offload_words: 1 << 14,
+        card_power_bits: 1 << 10,
+        card_stretch_pieces: 1536,
     };
 
     /// For tests.
@@ -58,5 +64,7 @@ impl Thresholds {
         card_bits: 1_000,
         card_start_words: 8,
         offload_words: 128,
+        card_power_bits: 256,
+        card_stretch_pieces: 20,
     };
 }

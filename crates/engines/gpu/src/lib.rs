@@ -38,7 +38,8 @@
 //!
 //! - Every kernel returns a receipt with the dispatch's serial number and the count of invocations that ran to
 //!   their end (`receipt.rs`). An invocation gets no more work than the software driver lets its loops do.
-//! - The CPU evaluates every counterexample, and checks every result of a [`GpuCard`] modulo a prime.
+//! - The CPU evaluates every counterexample, and checks every result of a [`GpuCard`]: decimals modulo a prime, and
+//!   long powers by the method of Gerbicz and Li.
 //! - The CPU computes random parts of the dispatches again, for a hundredth of the GPU's time (`sample.rs`).
 //!
 //! # Failures

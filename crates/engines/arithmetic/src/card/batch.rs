@@ -87,11 +87,22 @@ impl LongBatch {
     /// Copies numbers to the card, at the width of the longest.
     pub fn of(workspace: &CardWorkspace, numbers: &[&Integer]) -> Result<Self, CardError> {
         let bits = numbers.iter().map(|number| number.significant_digits::<bool>()).max().unwrap_or(0);
-        let batch = Self::unwritten(workspace, numbers.len() as u64, words_for_bits(bits as u64))?;
+        let write = |index: usize, words: &mut [u32]| encode(numbers[index], words);
+        Self::written(workspace, numbers.len() as u64, words_for_bits(bits as u64), write)
+    }
+
+    /// Copies numbers to the card. `write` gets the index of each, and zeros for its words up to a multiple of four.
+    pub fn written(
+        workspace: &CardWorkspace,
+        count: u64,
+        words: u64,
+        mut write: impl FnMut(usize, &mut [u32]),
+    ) -> Result<Self, CardError> {
+        let batch = Self::unwritten(workspace, count, words)?;
         let stride = batch.span.stride as usize;
-        let mut words = vec![0; stride * numbers.len()];
-        for (words, number) in words.chunks_mut(stride).zip(numbers) {
-            encode(number, words);
+        let mut words = vec![0; stride * batch.span.count as usize];
+        for (index, words) in words.chunks_mut(stride).enumerate() {
+            write(index, words);
         }
         workspace.push(CardOperation::Write { address: batch.span.address, words }, 0);
         Ok(batch)

@@ -134,6 +134,11 @@ impl CardWorkspace {
         }
     }
 
+    /// Forgets a first wrong result, since many right ones have followed it.
+    pub(crate) fn forgive_wrong_result(&self) {
+        self.0.has_been_wrong.store(false, Ordering::Relaxed);
+    }
+
     /// Returns the work that the card has finished since the last call.
     pub(crate) fn take_work(&self) -> u64 {
         self.0.work.swap(0, Ordering::Relaxed)

@@ -119,15 +119,25 @@ impl TransformedFactor {
         Self::new(fft, common, bits, Buffer::for_keeping(blocks))
     }
 
+    /// Like [`TransformedFactor::for_keeping`]. Returns `None` if GMP is faster on this CPU.
+    pub(crate) fn on_host(control: &Control, common: &[u64], words_max: usize) -> Option<Self> {
+        Some(Self::for_keeping(Fft::of(control)?, common, words_max))
+    }
+
     /// Multiplies by `factor`. Returns `None` if `factor` is too long for this transform, or if rounding errors
     /// may have changed the result.
-    pub(super) fn times(&self, factor: &[u64]) -> Option<Integer> {
-        let Self { fft, words, bits, .. } = *self;
-        let other = self.buffer.as_slice();
-        let blocks = other.len();
-        if blocks_for_product([words, factor.len()], bits) > blocks {
+    pub(crate) fn times(&self, factor: &[u64]) -> Option<Integer> {
+        if blocks_for_product([self.words, factor.len()], self.bits) > self.buffer.as_slice().len() {
             return None;
         }
+        Some(self.convolved(factor, self.words + factor.len())?.0)
+    }
+
+    /// Returns the `words` lowest limbs of the convolution with `factor`, and the carry out of its last digit.
+    fn convolved(&self, factor: &[u64], words: usize) -> Option<(Integer, i64)> {
+        let Self { fft, bits, .. } = *self;
+        let other = self.buffer.as_slice();
+        let blocks = other.len();
         let mut data = Buffer::new(blocks);
         let source = |first, to: &mut [FftBlock]| spread(fft.registers, factor, bits, first, blocks, to);
         FftPlan::for_blocks(blocks, fft.thresholds).root(fft.registers).multiply(
@@ -135,7 +145,39 @@ impl TransformedFactor {
             Some(&source),
             Some(other),
         );
-        Some(propagate_carries(fft.registers, data.as_slice(), bits, words + factor.len())?.0)
+        propagate_carries(fft.registers, data.as_slice(), bits, words)
+    }
+}
+
+/// The transform of a factor that several products modulo `2^N + 1` share.
+pub(crate) struct WrappingFactor {
+    transform: TransformedFactor,
+    words_max: usize,
+}
+
+impl WrappingFactor {
+    /// Transforms `common` for factors of at most `words_max` limbs. N exceeds the length of either. Returns `None` if GMP
+    /// is faster on this CPU.
+    pub(crate) fn new(control: &Control, common: &[u64], words_max: usize) -> Option<Self> {
+        let bits = digit_bits(common.len() + words_max, false);
+        let blocks = blocks(digits(common.len().max(words_max), bits).div_ceil(2 * WIDTH));
+        let transform = TransformedFactor::new(Fft::of(control)?, common, bits, Buffer::for_keeping(blocks));
+        Some(Self { transform, words_max })
+    }
+
+    /// Returns N, which is a multiple of 64.
+    pub(crate) fn length_bits(&self) -> usize {
+        2 * WIDTH * self.transform.buffer.as_slice().len() * self.transform.bits as usize
+    }
+
+    /// Returns the product with `factor`, within a word of `0..2^N`. Returns `None` if `factor` is too long, or if rounding
+    /// errors may have changed the result.
+    pub(crate) fn times(&self, factor: &[u64]) -> Option<Integer> {
+        if factor.len() > self.words_max {
+            return None;
+        }
+        let (number, overflow) = self.transform.convolved(factor, self.length_bits() / 64)?;
+        Some(number - overflow)
     }
 }
 

@@ -34,6 +34,7 @@ use rug::{Integer, integer::Order};
 use self::{convolution::Fft, simd::Registers};
 use crate::control::Control;
 
+pub(crate) use self::convolution::WrappingFactor;
 pub use self::{
     convolution::TransformedFactor,
     exact_quotient::ExactDivisor,
@@ -53,12 +54,19 @@ const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 170 } else { 5
 const SHARED_WORDS_MIN: usize = FACTOR_WORDS_MIN * 3 / 4;
 /// The same threshold if one factor is transformed already.
 const TRANSFORMED_WORDS_MIN: usize = FACTOR_WORDS_MIN / 2;
+/// The same threshold for a square with its reduction, against a step of GMP's modular power.
+const REDUCTION_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 150 } else { 400 };
 /// A long number is multiplied by a factor of at most this many limbs in one linear pass.
 const LINEAR_FACTOR_WORDS_MAX: usize = 4;
 
 /// Returns whether `words` limbs reach one of the FFT's thresholds. With AVX-512, half as many do.
 fn reaches(words: usize, words_min: usize) -> bool {
     words >= words_min || (2 * words >= words_min && Registers::chosen().is_some_and(Registers::is_wide))
+}
+
+/// Returns whether transforms reduce modulo a number of `words` limbs faster than GMP does.
+pub(crate) fn reductions_pay(words: usize) -> bool {
+    is_available() && reaches(words, REDUCTION_WORDS_MIN)
 }
 
 /// Selects the backend of products and linear passes.

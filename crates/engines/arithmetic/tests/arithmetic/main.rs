@@ -1,5 +1,7 @@
-//! Tests products and residues against GMP.
+//! Tests products, residues and modular powers against GMP.
 
+mod card_powers;
 mod long_numbers;
+mod modular;
 mod products;
 mod residues;

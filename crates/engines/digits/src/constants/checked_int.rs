@@ -283,7 +283,7 @@ impl<'c> ResidueChecks<'c> {
     }
 
     pub(super) fn fault(&self, site: Site) -> HardwareFault {
-        HardwareFault { site, prime: self.prime().value() }
+        HardwareFault { site, prime: Some(self.prime().value()) }
     }
 
     /// Returns whether the residues are equal, or true if a drill disables the checks.

@@ -62,7 +62,7 @@ impl GpuCard {
         GpuError::Mismatch {
             device: device.to_owned(),
             kernel: KERNELS_NAME,
-            difference: "two results failed their check modulo a prime".to_owned(),
+            difference: "two results failed their check".to_owned(),
         }
     }
 }

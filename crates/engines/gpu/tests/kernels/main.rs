@@ -15,6 +15,7 @@ mod estimates;
 mod long_integers;
 mod operations;
 mod positions;
+mod powers;
 #[path = "../../../evaluator/tests/evaluator/prime_loop_statements.rs"]
 mod prime_loop_statements;
 mod prime_loops;

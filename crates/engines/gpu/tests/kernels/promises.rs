@@ -83,7 +83,8 @@ fn a_forecast_names_what_keeps_a_statement_off_the_card() {
         (amicable, "`sigma` gets numbers that are too large", POINTS),
         ("find n in 500..=600: is_prime(3*2^n + 1)", "`^` gives a number of more than 127 bits", POINTS),
         // A card could settle most of these points one by one.
-        ("find p in 900..=1200 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1", "`^` gives a number", 4),
+        ("find p in 700..=1000 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1", "`^` gives a number", 4),
+        ("count(n in 1..=10^7: powmod(3, n, 2^287 - n) == 1)", "an integer that is too long for a kernel", 4),
         (
             "find n in 2^70..=2^71: gcd(n^2 + 1, n + 9) == 41",
             "`gcd` gets a number of more than 127 bits",
@@ -119,6 +120,23 @@ fn a_forecast_tells_if_a_card_takes_only_a_part_of_the_range() {
             "{:?}",
             forecast.notes
         );
+    }
+}
+
+#[test]
+fn a_forecast_offers_a_card_only_the_long_powers_of_numbers_that_no_kernel_holds() {
+    const WORDS: &str = "its long powers can go to a GPU";
+    for (statement, has_long_powers) in [
+        ("find p in 9000..=9700 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1", true),
+        ("find n in 1..=5000: is_prime(3*2^n + 1)", true),
+        ("find n in 300..=400: is_prime(n! + 1)", true),
+        ("is_prime(2^44497 - 1)", true),
+        ("find n in 30..=100: is_prime(n! + 1)", false),
+        ("find n in 2000..=3000: powmod(3, n, 2^n + 1) == 1", false),
+    ] {
+        let notes = forecast(statement).notes.concat();
+        assert_eq!(notes.contains(WORDS), has_long_powers, "{statement}: {notes}");
+        assert!(!notes.contains("where a worker has one"), "{statement}: {notes}");
     }
 }
 

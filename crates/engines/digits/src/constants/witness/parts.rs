@@ -10,8 +10,8 @@ use rug::Integer;
 /// Integers with fewer limbs are copied, which is cheaper than a separate part.
 const OWN_PART_WORDS_MIN: usize = 512;
 
-/// The data that an audit of digits needs in addition to the digits.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The data that an audit needs in addition to the outcome.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Witness(Vec<WitnessPart>);
 
 /// A contiguous range of the bytes of a [`Witness`].
@@ -27,6 +27,12 @@ enum PartStorage {
 }
 
 impl Witness {
+    /// Takes parts that are already encoded.
+    #[must_use]
+    pub fn of_words(parts: impl IntoIterator<Item = Vec<[u8; 8]>>) -> Self {
+        Self(parts.into_iter().map(|words| WitnessPart(PartStorage::Words(words))).collect())
+    }
+
     /// Returns the parts, whose concatenation is the encoded witness.
     #[must_use]
     pub fn into_parts(self) -> Vec<WitnessPart> {
