@@ -45,7 +45,7 @@ from quorate import (
 )
 from quorate._answers.digits import Digits
 
-PRIME = "is_prime(10^150 + 67)"
+PRIME = "is_prime(2^4096 + 1761)"
 #: The truth of each statement, or None if testing it raises; and whether it is proven.
 STATEMENTS = {
     "2 + 2 == 4": (True, True),
@@ -67,7 +67,7 @@ STATEMENTS = {
     "sin(pi)": (None, False),
     "find n in 0..3: n == 0": (True, True),
     "find n in 0..3: n == 7": (False, True),
-    "count(n in 67..=67: is_prime(10^150 + n))": (None, False),
+    "count(n in 1761..=1761: is_prime(2^4096 + n))": (None, False),
 }
 
 
@@ -280,8 +280,8 @@ class Numbers(WithAnswers):
         lists = {
             "find n in 1..1000: is_prime(n)": (primes[:100], []),
             "find n in 1..: is_prime(n)": (primes[:100], []),
-            "find n in [2, 3]: is_prime(if(n == 2, 2, 10^150 + 67))": ([2], [3]),
-            "find n in [67]: is_prime(10^150 + n)": ([], [67]),
+            "find n in [2, 3]: is_prime(if(n == 2, 2, 2^4096 + 1761))": ([2], [3]),
+            "find n in [1761]: is_prime(2^4096 + n)": ([], [1761]),
             "find n in 1..5: 1/(n - 3) < 0": ([1, 2], []),
             "find n in 1..4: n == 1 or pi == 4*atan(1)": ([1], []),
         }

@@ -18,7 +18,7 @@ from quorate.verifier.shapes import check_blocks
 from quorate.verifier.totals import Block
 
 POLL_PAUSE_S = 0.1
-PROBABLE = "is_prime(10^150 + 67)"
+PROBABLE = "is_prime(2^4096 + 1761)"
 SEARCHES = [
     "let empty(m) = count(k in m..m: k > 0) + max(k in 1..=2: k)",
     "for n in 0..40: is_prime(n^2 + n + 41)",
@@ -77,7 +77,7 @@ LEADS = {
     "let x = pi: x/4 < atan(1) and pi == 4*atan(1)": "undecided",
     "sin(pi) != 0": "undecided",
     "for n in 1..=3 if pi == 4*atan(1): n == 7": "undecided",
-    "for n in 0..=1 if is_prime(7 + n*(10^150 + 60)): n == 0 and pi == 4*atan(1)": "undecided",
+    "for n in 0..=1 if is_prime(7 + n*(2^4096 + 1754)): n == 0 and pi == 4*atan(1)": "undecided",
     "find n in 1..=3: pi == 4*atan(1)": "undecided",
     "count(n in 1..=3: pi != 4*atan(1)) == 1/2": "undecided",
     f"not {PROBABLE}": "undecided",

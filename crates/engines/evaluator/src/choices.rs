@@ -32,6 +32,8 @@ pub struct Choices {
 
     // Numbers and functions
     pub(crate) primality_test: PrimalityTest,
+    /// Long powers, and tests and proofs of primes, have an allowance of their own. Elliptic curves prove primes.
+    pub(crate) has_long_allowance: bool,
     /// A product or a quotient of a long integer and a word costs one pass over the long one.
     pub(crate) has_linear_word_products: bool,
     /// `prime_pi` and `prime` go on from an earlier argument, also in the lanes.
@@ -196,6 +198,7 @@ const TENTH: Choices = Choices {
     refusal_form: RefusalForm::Template,
     wording: Wording::Cautious,
     primality_test: PrimalityTest::Unbounded,
+    has_long_allowance: true,
     has_linear_word_products: true,
     continues_ranks: true,
     prices_prime_pi_by_floor: true,
@@ -229,7 +232,8 @@ const TENTH: Choices = Choices {
     compares_lines: true,
 };
 
-const NINTH: Choices = Choices { version: Version::Ninth, measures_scans: false, ..TENTH };
+const NINTH: Choices =
+    Choices { version: Version::Ninth, has_long_allowance: false, measures_scans: false, ..TENTH };
 
 const EIGHTH: Choices = Choices {
     version: Version::Eighth,

@@ -65,6 +65,7 @@ mod scan_source;
 pub mod spelling;
 mod statement;
 mod syntax;
+mod tested_size;
 mod tree;
 pub mod typed;
 mod value_table;
@@ -91,6 +92,7 @@ pub use self::{
         LogicFormula, NamedConstant, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, Term,
         Values, split_last_operand,
     },
+    tested_size::tested_bits,
     tree::{StatementTree, TreeRoot},
     value_table::{TableRows, ValueTable},
 };

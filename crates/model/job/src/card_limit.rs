@@ -2,10 +2,10 @@
 
 use expression::Scan;
 
-/// Tries the first positions of a scan that has a kernel. Only the evaluator can, so its caller passes this function in.
+/// Tries the first positions of a scan. Only the evaluator can, so its caller passes this function in.
 pub type CardTrial = fn(&Scan, u128) -> Option<CardLimit>;
 
-/// What keeps points of a scan from a card, although the scan has a kernel.
+/// What keeps points of a scan from a card.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CardLimit {
     pub extent: CardExtent,
@@ -19,5 +19,7 @@ pub enum CardExtent {
     Nothing,
     /// Too little for a promise.
     Part,
+    /// The cores evaluate the points, and a card may compute their long powers.
+    LongPowers,
     Most,
 }

@@ -12,7 +12,7 @@ use wire::{
     formula::Formula,
     identity::NodeId,
     ids::TaskId,
-    limits::TASK_BYTES_MAX,
+    limits::{CHAIN_WITNESS_BYTES_MAX, TASK_BYTES_MAX},
 };
 
 use crate::{
@@ -26,7 +26,7 @@ pub use crate::{
         Task,
         traits::{Execution, RequestedWork, TaskExtent, TaskSample, Weight},
     },
-    policy::AuditMethod,
+    policy::{AuditMethod, CHAIN_AUDIT_ERROR_LOG2},
 };
 
 /// Returns the capabilities of a worker of this release that has these switches on.
@@ -99,6 +99,20 @@ impl Task {
         self.kind().formula_caveat(used)
     }
 
+    /// Returns whether the task's text has a function that may take a long modular power. A card may compute those
+    /// even without a kernel. Only the speed depends on this.
+    #[must_use]
+    pub fn may_have_long_powers(&self) -> bool {
+        self.kind().may_have_long_powers()
+    }
+
+    /// Returns whether a card that works on this task probably computes only a few powers for it, and so needs many such
+    /// tasks at once.
+    #[must_use]
+    pub fn shares_card(&self) -> bool {
+        self.kind().shares_card()
+    }
+
     /// The engines that can compute this task: always the CPU, and the GPU if a kernel exists.
     #[must_use]
     pub fn engines(&self) -> &'static [Engine] {
@@ -107,7 +121,22 @@ impl Task {
 
     #[must_use]
     pub fn audits(&self) -> AuditMethod {
-        self.kind().audits()
+        if self.kind().has_audited_chains() { AuditMethod::Chains } else { self.kind().audits() }
+    }
+
+    /// Returns whether an auditor evaluates the whole task again, and takes only "composite" from a witness.
+    /// [`CHAIN_AUDIT_ERROR_LOG2`] then bounds the error of each audit.
+    #[must_use]
+    pub fn is_evaluated_by_audits(&self) -> bool {
+        self.kind().is_evaluated_by_audits()
+    }
+
+    /// Returns the digest under which nodes store and request a prover's witness for this outcome.
+    ///
+    /// Tasks that test different numbers may have the same outcome, so a witness of chains has the name of its task.
+    #[must_use]
+    pub fn witness_name(&self, outcome: Digest) -> Digest {
+        if self.kind().has_audited_chains() { self.id().0 } else { outcome }
     }
 
     /// Returns the same task with the version that corrects its answers, or `None` if none does.
@@ -147,7 +176,7 @@ impl Task {
     /// Counts the methods that the task has in a job with this version of answers.
     #[must_use]
     pub fn methods(&self, answers: Version) -> TaskMethods {
-        TaskMethods::of(answers.formulas(self.formulas()), self.engines(), self.audits())
+        TaskMethods::of(answers.formulas(self.formulas()), self.engines(), self.kind().audits())
     }
 
     /// Returns log2 of a proven bound on the probability that a wrong outcome passes one audit, if there is one.
@@ -194,7 +223,11 @@ impl Task {
 
     #[must_use]
     pub fn witness_bytes_max(&self) -> u64 {
-        self.kind().witness_bytes_max()
+        if self.kind().has_audited_chains() {
+            CHAIN_WITNESS_BYTES_MAX
+        } else {
+            self.kind().witness_bytes_max()
+        }
     }
 
     /// The expected duration, which determines how many tasks a worker is leased in advance. A heavy task

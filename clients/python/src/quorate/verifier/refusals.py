@@ -238,6 +238,14 @@ TEMPLATES = {
     "divergent-series": "`hypergeometric` of a series that diverges",
     "near-divergence": "a hypergeometric series that cannot be told from a divergent one",
     "long-table": "a function whose series would take too much memory",
+    "long-power": (
+        "a power or a test of primality modulo a number of {} bits takes about {} on one core, which is more than "
+        "the job allows; it needs the key `work = {}` or `ask --work {}`"
+    ),
+    "seconds": "{} seconds",
+    "minutes": "{} minutes",
+    "hours": "{} hours",
+    "days": "{} days",
 }
 
 

@@ -17,7 +17,7 @@ from .grammar import (
     Unanswerable,
     Variable,
 )
-from .scan_words import ValueCost, may_be_sieved, value_cost
+from .scan_words import ValueCost, has_long_tests, may_be_sieved, value_cost
 from .series import Task, wide
 from .tokens import require
 
@@ -237,7 +237,8 @@ def _is_long(text: str, scan: Scan, keys: Keys) -> bool:
         or scan.size > _SHORT_POINTS_MAX
         or (weighted_positions > _COSTLY_POSITIONS_MAX and value_cost(text) != ValueCost.LOW)
     )
-    return is_much and scan.form != "product" and LONG_SCAN_TASKS < positions <= _COUNTED_POSITIONS_MAX
+    is_worth_measuring = (is_much and positions > LONG_SCAN_TASKS) or (positions > 1 and has_long_tests(text))
+    return is_worth_measuring and scan.form != "product" and positions <= _COUNTED_POSITIONS_MAX
 
 
 def scan_tasks(text: str, scan: Scan, keys: Keys, place: Place) -> list[Task]:

@@ -23,7 +23,7 @@ pub(crate) mod work_forecast;
 use arithmetic::control::{Cancelled, Control};
 use expression::{Expression, Scan, ScanSource, Statement, parse_in};
 use job::expressions::{Answer, AnswerNote, KnownScan, RefusalKind, Uncertainty, Words};
-use wire::limits::WORK_UNITS_MAX;
+use wire::limits::{LONG_WORK_UNITS_MAX, WORK_UNITS_MAX};
 
 use crate::{
     budget::{
@@ -128,7 +128,9 @@ impl<'l> Line<'l> {
 
     fn evaluator(self, code: &'l EvalCode, evidence: Evidence) -> Evaluator<'l> {
         let Self { rules, known, control, .. } = self;
-        let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
+        let mut arithmetic =
+            Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
+        arithmetic.work.allow_long(rules.budget_units(LONG_WORK_UNITS_MAX));
         let requests =
             self.source.map(|source| LineRequests::new(source, code, known, &BoxPlanner, rules, control));
         Evaluator::new(code, arithmetic, Variables::new(&[], &[]), evidence).with_requests(requests)

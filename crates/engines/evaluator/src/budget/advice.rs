@@ -6,9 +6,9 @@
 
 use job::expressions::{Message, Words};
 use rug::{Integer, Rational};
-use wire::limits::WORK_FACTOR_MAX;
+use wire::limits::{LONG_WORK_UNITS_MAX, WORK_FACTOR_MAX};
 
-use super::work::{Denial, WorkBudget};
+use super::work::{Denial, DeniedAccount, WorkBudget};
 
 /// The advice is at least this many times the estimate.
 const MARGIN: u32 = 2;
@@ -93,6 +93,9 @@ pub(crate) struct WorkSituation<'a> {
 
 impl WorkSituation<'_> {
     pub(crate) fn message(&self) -> Message {
+        if let DeniedAccount::Long { modulus_bits } = self.denial.account {
+            return self.long_advice(modulus_bits);
+        }
         match self.denial.place.as_deref() {
             Some(place) => Words::WorkWithPlace.of([self.advice(), place.clone()]),
             None => self.advice(),
@@ -134,8 +137,25 @@ impl WorkSituation<'_> {
         }
     }
 
+    /// If one power makes up most of the need, tells its time and the factor that covers it.
+    fn long_advice(&self, modulus_bits: Option<u64>) -> Message {
+        let units = self.denial.units;
+        let spent = self.work.spent_long();
+        let least = spent.saturating_add(units).div_ceil(LONG_WORK_UNITS_MAX);
+        match (modulus_bits, u32::try_from(least)) {
+            (Some(bits), Ok(least @ ..=WORK_FACTOR_MAX)) if units > spent && least > self.factor => {
+                let factor = Message::shown(round_factor(least));
+                Words::LongPower.of([Message::shown(bits), shown_time(units), factor.clone(), factor])
+            }
+            _ => self.suggest(Words::UnknownWork, self.factor.saturating_mul(BLIND_FACTOR)),
+        }
+    }
+
     fn shown_limit(&self) -> Message {
-        Message::shown(self.work.limit * self.denial.growth)
+        Message::shown(match (self.denial.account, &self.work.long) {
+            (DeniedAccount::Long { .. }, Some(account)) => account.limit,
+            _ => self.work.limit * self.denial.growth,
+        })
     }
 
     fn factor_for(&self, units: &Rational) -> u32 {
@@ -143,16 +163,30 @@ impl WorkSituation<'_> {
         Integer::from(factor.ceil_ref()).to_u32().unwrap_or(u32::MAX)
     }
 
-    /// Suggests `factor`, rounded up to 1, 2 or 5 times a power of ten.
+    /// Suggests a round factor of at least `factor`.
     fn suggest(&self, words: Words, factor: u32) -> Message {
         let limit = self.shown_limit();
         if self.factor >= WORK_FACTOR_MAX {
             return Words::TooMuchWork.of([limit]);
         }
-        let factor = factor.clamp(self.factor + 1, WORK_FACTOR_MAX);
-        let power = 10_u32.pow(factor.ilog10());
-        let round = [1, 2, 5].map(|digit| digit * power).into_iter().find(|round| *round >= factor);
-        let factor = Message::shown(round.unwrap_or(10 * power).min(WORK_FACTOR_MAX));
+        let factor = Message::shown(round_factor(factor.clamp(self.factor + 1, WORK_FACTOR_MAX)));
         words.of([limit, factor.clone(), factor])
     }
+}
+
+/// Rounds a valid factor of work up to 1, 2 or 5 times a power of ten.
+fn round_factor(factor: u32) -> u32 {
+    let power = 10_u32.pow(factor.ilog10());
+    let round = [1, 2, 5].map(|digit| digit * power).into_iter().find(|round| *round >= factor);
+    round.unwrap_or(10 * power).min(WORK_FACTOR_MAX)
+}
+
+/// Describes the time of `units` on an ordinary core, in the longest measure of which it has at least two.
+fn shown_time(units: u64) -> Message {
+    const SECOND_UNITS: u64 = 1_000_000_000;
+    let seconds = units / SECOND_UNITS;
+    let measures = [(86_400, Words::Days), (3_600, Words::Hours), (60, Words::Minutes)];
+    let (length, words) =
+        measures.into_iter().find(|(length, _)| seconds >= 2 * length).unwrap_or((1, Words::Seconds));
+    words.of([Message::shown((seconds + length / 2) / length)])
 }

@@ -13,7 +13,10 @@ use job::expressions::{Message, Refusal, RefusalKind, Words};
 use rug::{Integer, Rational};
 use wire::limits::{EVALUATION_HELD_BITS_MAX, EXACT_BITS_MAX};
 
-use super::enclosures::{EnclosureMethods, Shortfalls};
+use super::{
+    enclosures::{EnclosureMethods, Shortfalls},
+    long::LongAccount,
+};
 use crate::ranks::RankAccount;
 
 /// The reason that an evaluation ends without a value.
@@ -96,6 +99,16 @@ pub(crate) struct Denial {
     pub(super) growth: u64,
     /// Where in an integral or a series the charge was refused.
     pub(super) place: Option<Box<Message>>,
+    pub(super) account: DeniedAccount,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum DeniedAccount {
+    Plain,
+    /// The allowance for long work. If the charge was for one power, its modulus has these bits.
+    Long {
+        modulus_bits: Option<u64>,
+    },
 }
 
 /// Multiplies the budget for enclosures of a high precision, if many digits are compared. All other work keeps the plain
@@ -120,6 +133,8 @@ pub(crate) struct WorkBudget<'c> {
     paid_tables: Vec<Table>,
     /// The earlier arguments of `prime_pi` and `prime`, which make later calls cheaper. `None` charges each call alone.
     pub(crate) ranks: Option<RankAccount>,
+    /// `None` if the budget also pays for long work, at the costs of earlier versions.
+    pub(crate) long: Option<LongAccount>,
     denial: Option<Denial>,
     pub(crate) methods: EnclosureMethods,
     pub(crate) shortfalls: Shortfalls,
@@ -135,6 +150,7 @@ impl<'c> WorkBudget<'c> {
             growth: None,
             paid_tables: Vec::new(),
             ranks: None,
+            long: None,
             denial: None,
             methods: EnclosureMethods::default(),
             shortfalls: Shortfalls::default(),
@@ -166,7 +182,7 @@ impl<'c> WorkBudget<'c> {
     /// Returns the refusal for a charge of `units`.
     #[cold]
     pub(crate) fn deny(&mut self, units: u64) -> EvalStop {
-        self.denial = Some(Denial { units, growth: 1, place: None });
+        self.denial = Some(Denial { units, growth: 1, place: None, account: DeniedAccount::Plain });
         refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))
     }
 
@@ -174,7 +190,7 @@ impl<'c> WorkBudget<'c> {
     /// one of `times` equal parts.
     pub(crate) fn multiply_need(&mut self, spent_before: u64, times: u64) {
         let done = self.spent() - spent_before;
-        if let Some(denial) = &mut self.denial {
+        if let Some(denial @ Denial { account: DeniedAccount::Plain, .. }) = &mut self.denial {
             denial.units = denial.units.saturating_add(done).saturating_mul(times).saturating_sub(done);
         }
     }
@@ -246,6 +262,7 @@ impl<'c> WorkBudget<'c> {
             remaining: allowance,
             paid_tables: std::mem::take(&mut self.paid_tables),
             ranks: self.ranks.take(),
+            long: self.long.take(),
             shortfalls: std::mem::take(&mut self.shortfalls),
             denial: self.denial.as_ref().map(|denial| Denial { place: None, ..*denial }),
             growth: self.growth.map(|growth| BudgetGrowth { bits_max: growth.optional_bits_max, ..growth }),
@@ -254,6 +271,7 @@ impl<'c> WorkBudget<'c> {
         let result = attempt(&mut part);
         self.remaining -= allowance - part.remaining;
         self.ranks = part.ranks;
+        self.long = part.long;
         self.paid_tables = part.paid_tables;
         self.shortfalls = part.shortfalls;
         match result {
@@ -261,6 +279,87 @@ impl<'c> WorkBudget<'c> {
             Err(EvalStop::Refused(_)) => Ok(None),
             Err(cancelled) => Err(cancelled),
         }
+    }
+}
+
+/// The allowance for [long work](super::long).
+impl WorkBudget<'_> {
+    /// Gives the evaluation `units` for long work, if its version of answers has such an allowance.
+    pub(crate) fn allow_long(&mut self, units: u64) {
+        if let Some(account) = &mut self.long {
+            account.limit = units;
+        }
+    }
+
+    /// Makes the evaluation a trial that only counts long work.
+    pub(crate) fn presume_long(&mut self) {
+        if let Some(account) = &mut self.long {
+            account.presumes = true;
+        }
+    }
+
+    /// Counts a power modulo a number of `modulus_bits` in such a trial.
+    pub(crate) fn presume_power(&mut self, units: u64, modulus_bits: u64) {
+        self.spend_long(units);
+        if let Some(account) = &mut self.long {
+            account.presumed_bits = account.presumed_bits.max(modulus_bits);
+        }
+    }
+
+    pub(crate) fn presumes_long(&self) -> bool {
+        self.long.as_ref().is_some_and(|account| account.presumes)
+    }
+
+    #[inline]
+    pub(crate) fn spent_long(&self) -> u64 {
+        self.long.as_ref().map_or(0, |account| account.spent)
+    }
+
+    /// Returns the work of both kinds.
+    #[inline]
+    pub(crate) fn spent_in_all(&self) -> u64 {
+        self.spent().saturating_add(self.spent_long())
+    }
+
+    pub(crate) fn remaining_long(&self) -> u64 {
+        self.long.as_ref().map_or(0, |account| account.limit.saturating_sub(account.spent))
+    }
+
+    /// Counts work that is never refused.
+    pub(crate) fn spend_long(&mut self, units: u64) {
+        if let Some(account) = &mut self.long {
+            account.spent = account.spent.saturating_add(units);
+        }
+    }
+
+    /// Charges for long work that is about to run. If that is one power, its modulus has `modulus_bits`.
+    pub(crate) fn charge_long(&mut self, units: u64, modulus_bits: Option<u64>) -> Result<(), EvalStop> {
+        self.control.check()?;
+        if units > self.remaining_long() {
+            return Err(self.deny_long(units, modulus_bits));
+        }
+        self.spend_long(units);
+        Ok(())
+    }
+
+    #[cold]
+    pub(crate) fn deny_long(&mut self, units: u64, modulus_bits: Option<u64>) -> EvalStop {
+        let stop = self.deny(units);
+        self.denial =
+            Some(Denial { units, growth: 1, place: None, account: DeniedAccount::Long { modulus_bits } });
+        stop
+    }
+
+    /// Like [`Self::attempt`], with a budget of `units` whose use counts as long work.
+    pub(crate) fn attempt_long<T>(
+        &mut self,
+        units: u64,
+        attempt: impl FnOnce(&mut Self) -> Result<T, EvalStop>,
+    ) -> Result<Option<T>, EvalStop> {
+        let mut part = Self { long: Some(LongAccount::default()), ..Self::new(units, self.control) };
+        let found = part.attempt(1, attempt);
+        self.spend_long(part.spent());
+        found
     }
 }
 

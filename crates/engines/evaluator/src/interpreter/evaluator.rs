@@ -339,7 +339,7 @@ impl<'a> Evaluator<'a> {
             }
             EvalOp::BeginRange(shape) => self.begin_range(*shape)?,
             EvalOp::NextValue(target) => {
-                if self.arithmetic.work.spent() > self.next_look_units {
+                if self.arithmetic.work.spent_in_all() > self.next_look_units {
                     self.look_at_reducers()?;
                 }
                 return jump_if(

@@ -7,6 +7,7 @@ use rug::{Complete, Float, Integer, Rational, ops::Pow};
 
 use super::{
     exact::perfect_root,
+    long_power::{is_long_power, long_power},
     prime::factor::{for_each_prime_power, prime_powers, remove},
 };
 use crate::budget::work::{
@@ -129,6 +130,9 @@ pub(crate) fn natural_power(
 ) -> Result<Integer, EvalStop> {
     let size = integer_bits(modulus);
     work.charge(100 + 2 * product_units(integer_bits(base).max(size)))?;
+    if is_long_power(work, exponent, modulus) {
+        return long_power(work, base, exponent, modulus);
+    }
     work.charge(modular_power_units(integer_bits(exponent), size))?;
     Ok(base.pow_mod_ref(exponent, modulus).expect("the exponent is not negative").complete())
 }

@@ -7,6 +7,7 @@ pub(crate) mod bernoulli;
 pub(crate) mod elementary;
 pub(crate) mod exact;
 pub(crate) mod literal;
+pub(crate) mod long_power;
 pub(crate) mod multiplicative;
 pub(crate) mod partitions;
 pub(crate) mod prime;

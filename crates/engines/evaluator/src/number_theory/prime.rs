@@ -6,14 +6,19 @@
 //! failed test still proves a number composite. Primality is then proven by the Lucas-Lehmer test for Mersenne
 //! numbers, or from prime factors of n - 1 and n + 1 ([`proof`]) within a share of the work budget. A number that
 //! passes every quick test but has no proof is only "probably prime".
+//!
+//! With an allowance for long work, [`long`] orders these methods anew, and adds proofs by elliptic [`curves`].
 
+mod curves;
 mod divisors;
 mod ecm;
 pub(crate) mod factor;
 mod history;
+mod long;
 mod modular;
 mod probable;
 mod proof;
+mod trial_division;
 pub(crate) mod wide_units;
 mod witnesses;
 
@@ -26,6 +31,7 @@ use self::{
     proof::{PROOF_SHARES, ProofRules},
 };
 use crate::{
+    budget::long::LONG_BITS_MIN,
     budget::work::{EvalStop, WorkBudget, integer_bits, linear_units, product_units, refuse, shown},
     choices::PrimalityTest,
     words::{self, PROVEN_END, PROVING_BASES, is_prime_u64},
@@ -66,15 +72,23 @@ pub(crate) fn primality_by(
 }
 
 fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
-    RULES.primality(work, n, PROOF_SHARES)
+    if work.long.is_some() { long::primality(work, n) } else { RULES.primality(work, n, PROOF_SHARES) }
 }
 
 /// Like [`primality`], for a caller that refuses a probable prime. If most of the budget was already spent, the proof
 /// may have failed for that reason. The refusal is then the usual one for too much work.
 fn required_primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
-    let is_mostly_spent = work.spent() > work.remaining();
+    let is_mostly_spent = work.long.is_none() && work.spent() > work.remaining();
+    let is_long_mostly_spent = work.spent_long() > work.remaining_long();
     match primality(work, n)? {
         Primality::Probable if is_mostly_spent => Err(work.deny(work.remaining() + 1)),
+        Primality::Probable if is_long_mostly_spent => Err(work.deny_long(1, None)),
+        // A trial presumes every long number composite, and so would search without end.
+        Primality::Composite
+            if work.presumes_long() && work.spent_long() > 0 && integer_bits(n) >= LONG_BITS_MIN =>
+        {
+            Ok(long::presume_nearby_prime(work, n))
+        }
         primality => Ok(primality),
     }
 }

@@ -5,13 +5,13 @@ mod raised_budgets;
 mod trials;
 mod values;
 
-use std::borrow::Cow;
+use std::{borrow::Cow, cell::Cell};
 
 use arithmetic::control::Control;
 use expression::{Goal, Scan, Search};
 use job::expressions::{Coverage, HeaderCoverage, Message, RefusalKind, ScanValue, Uncertainty, Words};
 use rug::Integer;
-use wire::limits::{CARRIED_BITS_MAX, RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX};
+use wire::limits::{CARRIED_BITS_MAX, LONG_WORK_UNITS_MAX, RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX};
 
 use self::{raised_budgets::KnownSamples, values::VariableCode};
 pub(crate) use self::{
@@ -286,8 +286,12 @@ impl<'s> PointEvaluator<'s> {
         untested: Untested,
         carried: &mut Vec<Carried>,
     ) -> Result<PointResult, EvalStop> {
+        let probable_primes = Cell::default();
         let attempt = |units, trusts_probable_primes| {
-            self.attempt(&PointAttempt { point, untested, carried, units, trusts_probable_primes })
+            self.attempt(
+                &PointAttempt { point, untested, carried, units, trusts_probable_primes },
+                &probable_primes,
+            )
         };
         let mut units = self.point_units;
         let mut outcome = attempt(units, false);
@@ -333,11 +337,22 @@ impl<'s> PointEvaluator<'s> {
         Ok(result)
     }
 
-    /// Returns the result, and the variables of a `with` if they have changed.
-    fn attempt(&self, attempt: &PointAttempt<'_>) -> Result<(PointResult, Vec<Carried>), EvalStop> {
+    /// Returns the result, and the variables of a `with` if they have changed. The attempts at one point share their
+    /// `probable_primes`, since each may have taken minutes.
+    fn attempt(
+        &self,
+        attempt: &PointAttempt<'_>,
+        probable_primes: &Cell<Vec<Integer>>,
+    ) -> Result<(PointResult, Vec<Carried>), EvalStop> {
         let mut evaluator = self.attempting_evaluator(attempt);
         evaluator.read_tables(&self.tables, attempt.point);
+        if let Some(account) = &mut evaluator.work().long {
+            account.probable_primes = probable_primes.take();
+        }
         let outcome = self.run(&mut evaluator, attempt);
+        if let Some(account) = &mut evaluator.work().long {
+            probable_primes.set(std::mem::take(&mut account.probable_primes));
+        }
         let Some(turns) = evaluator.enclosed_entry_turns() else { return outcome };
         // An entry of a table has a fixed precision. Evaluating its term anew may reach a higher one.
         let may_gain = match &outcome {
@@ -392,10 +407,12 @@ impl<'s> PointEvaluator<'s> {
 
     fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
         let mut arithmetic = Arithmetic::new(self.rules, WorkBudget::new(units, self.control));
-        // Only a full budget comes with free work for counting primes, so that a short trial stays short.
-        if let Some(account) = arithmetic.work.ranks.as_mut().filter(|_| units >= RANGE_VALUE_WORK_UNITS_MAX)
-        {
-            *account = RankAccount::of_point();
+        // Only a full budget comes with free work for counting primes and with long work, so that a short trial stays short.
+        if units >= RANGE_VALUE_WORK_UNITS_MAX {
+            if let Some(account) = &mut arithmetic.work.ranks {
+                *account = RankAccount::of_point();
+            }
+            arithmetic.work.allow_long(self.rules.budget_units(LONG_WORK_UNITS_MAX));
         }
         Evaluator::new(&self.code, arithmetic, Variables::new(&self.constants, point), evidence)
             .with_sides(self.sides, point)

@@ -285,7 +285,9 @@ impl<'a> Search<'a, '_> {
                     let trial = stage.evaluator.trial(point, &mut carried, stage.rules.point_units)?;
                     let extra_units =
                         if trial.value.is_err() { REFUSED_POINT_UNITS } else { EXACT_POINT_UNITS };
-                    self.charge(trial.spent_units.saturating_add(extra_units));
+                    self.charge(
+                        trial.spent_units.saturating_add(trial.long_units).saturating_add(extra_units),
+                    );
                     self.checksum = self.checksum.wrapping_add(trial.spent_units.into());
                     if trial.value == Ok(PointValue::Boolean(false)) {
                         return Ok(Some(BlockEnd::Counterexample(point.to_vec())));

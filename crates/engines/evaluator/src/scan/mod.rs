@@ -5,6 +5,7 @@ mod accelerator;
 mod card_trial;
 mod chunk;
 mod enclosed_sums;
+mod foresight;
 mod history;
 mod lazy_sums;
 mod look_on;
@@ -37,7 +38,10 @@ pub use self::{
     wrapped::WrappedRows,
 };
 pub use crate::cache::ScanCache;
-use arithmetic::control::{Cancelled, Control};
+use arithmetic::{
+    control::{Cancelled, Control},
+    modular::card::DryRun,
+};
 
 use self::{
     ordered::{OrderedScanner, OrderedTuning, ScanFilters},
@@ -170,6 +174,7 @@ fn scan_blocks<A: Accelerator>(
         Err(stop) => return Ok(vec![refused_block(stop)?]),
     };
     let probable_max = probable_max(task);
+    control.expect_steps(task.last.saturating_sub(task.first).saturating_add(1));
     let mut progress = resumed;
     let resumed_position = task.first.saturating_add(progress.positions);
     for (index, positions) in task.blocks().enumerate() {
@@ -263,6 +268,35 @@ pub fn scan_block_exactly(
 ) -> Result<ScannedBlock, Cancelled> {
     let start = BlockStart { earlier_hits, carried: task.carried_after(None) };
     block_on_cpu(&FastPass::new(task, None, control), positions, start, false)
+}
+
+/// Evaluates the task's points from its position `first` on, until `run` is full. Returns the first position that it has not
+/// begun. Positions count from the beginning of the task. `control` is that of the real evaluation.
+#[must_use]
+pub fn dry_run(task: &ScanTask, first: u128, run: &DryRun, control: &Control) -> u128 {
+    // The cache gets only what the real evaluation would put there.
+    ScanCache::of(control).attach(run.control());
+    let scan = task.checked_scan().filter(|scan| !scan.is_ordered() && !task.looks_on);
+    let end = scan.and_then(|scan| {
+        foresight::dry_run(
+            task,
+            scan,
+            point_setup(task, scan, run.control()),
+            task.first.checked_add(first)?,
+            run,
+        )
+    });
+    end.unwrap_or(u128::MAX).min(task.last.saturating_add(1)).saturating_sub(task.first)
+}
+
+/// Returns whether a short trial of the task's last points meets a number so long that a card could compute its power.
+#[must_use]
+pub fn has_long_powers(task: &ScanTask, control: &Control) -> bool {
+    let run = DryRun::beside(control);
+    task.checked_scan().is_some_and(|scan| {
+        let positions = foresight::tried_end(&(task.first..=task.last));
+        foresight::meets_long_powers(scan, point_setup(task, scan, run.control()), &positions)
+    })
 }
 
 /// Returns the routines for the first points at `positions`: the one that is tried first, and a wider one if that differs.

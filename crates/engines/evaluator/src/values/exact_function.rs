@@ -19,6 +19,7 @@ use crate::{
         bernoulli::bernoulli,
         elementary,
         exact::perfect_root,
+        long_power::{is_long_power, long_power},
         multiplicative,
         partitions::partitions,
         prime::{next_prime, previous_prime},
@@ -417,12 +418,15 @@ fn power_modulo(
     }
     let size = integer_bits(modulus);
     work.charge(2 * product_units(integer_bits(base).max(size)) + gcd_units(size))?;
-    work.charge(modular_power_units(integer_bits(exponent), size))?;
-    match base.pow_mod_ref(exponent, modulus) {
-        // A negative exponent may give the inverse with either sign.
-        Some(power) => Ok(power.complete().modulo(modulus)),
-        None => Err(undefined(Words::Inverse.of([shown(&exponent.into()), shown(&modulus.into())]))),
+    let no_inverse = || undefined(Words::Inverse.of([shown(&exponent.into()), shown(&modulus.into())]));
+    if is_long_power(work, exponent, modulus) {
+        let inverse =
+            (*exponent < 0).then(|| base.invert_ref(modulus).map(Integer::from).ok_or_else(no_inverse));
+        return long_power(work, inverse.transpose()?.as_ref().unwrap_or(base), exponent, modulus);
     }
+    work.charge(modular_power_units(integer_bits(exponent), size))?;
+    // A negative exponent may give the inverse with either sign.
+    Ok(base.pow_mod_ref(exponent, modulus).ok_or_else(no_inverse)?.complete().modulo(modulus))
 }
 
 /// Returns the rational value of an elementary function at its special argument, which is 1 for `acos` and 0

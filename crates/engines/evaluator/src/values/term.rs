@@ -26,6 +26,7 @@ use super::{
 };
 use crate::{
     budget::{
+        long::LongAccount,
         rules::AnswerRules,
         work::{BudgetGrowth, EvalStop, WorkBudget, check_bits, malformed, non_integer, refuse},
     },
@@ -82,6 +83,8 @@ impl<'c> Arithmetic<'c> {
     pub(crate) fn with_limits(rules: AnswerRules, mut work: WorkBudget<'c>, limits: PrecisionLimits) -> Self {
         work.methods.doubts_boundaries = rules.choices.doubts_boundaries;
         work.ranks = rules.choices.continues_ranks.then(RankAccount::default);
+        // Lines and points raise this allowance. Any other evaluation is meant to be short.
+        work.long = rules.choices.has_long_allowance.then(|| LongAccount::new(work.remaining()));
         let costs = match rules.choices.costs {
             Costs::Flat => StepCosts { are_flat: true, step_units: STEP_UNITS, logic_units: STEP_UNITS },
             Costs::BySize => StepCosts { are_flat: false, step_units: history::STEP_UNITS, logic_units: 0 },

@@ -340,17 +340,17 @@ fn undefined_and_ill_typed_expressions_are_refused() {
 
 #[test]
 fn an_unproven_prime_is_reported_as_probably_prime() {
-    // The neighbours of 2^1024 - 105 have too few small prime factors for a proof.
+    // This prime is too long for elliptic curves, and its neighbours have too few small factors.
     for text in [
-        "is_prime(2^1024 - 105)",
-        "not is_prime(2^1024 - 105)",
-        "is_prime(7) and is_prime(2^1024 - 105)",
-        "for n in 100..=105: is_prime(2^1024 - n) or n < 105",
+        "is_prime(2^4096 + 1761)",
+        "not is_prime(2^4096 + 1761)",
+        "is_prime(7) and is_prime(2^4096 + 1761)",
+        "all(n in 1756..=1761: is_prime(2^4096 + n) or n < 1761)",
     ] {
         assert_eq!(answer_text(text), "probably prime", "{text}");
     }
-    assert_eq!(answer_text("is_prime(2^1024 - 105) or 1 == 1"), "true");
-    assert_eq!(answer_text("is_prime(2^1024 - 105) and 1 == 2"), "false");
+    assert_eq!(answer_text("is_prime(2^4096 + 1761) or 1 == 1"), "true");
+    assert_eq!(answer_text("is_prime(2^4096 + 1761) and 1 == 2"), "false");
     let rules = AnswerRules { agree_digits: 50, choices: Choices::of(Version::First), work: 1 };
     let Ok(Answer::Refused(refusal)) = answer("is_prime(10^30 + 57)", rules, &Control::default()) else {
         panic!()

@@ -83,7 +83,8 @@ fn earlier_versions_limit_a_prime_and_the_exact_numbers_of_a_side() {
 
 #[test]
 fn bombs_are_refused_by_their_work() {
-    let many_primes = vec!["is_prime(2^4000 + 15)"; 2000].join(" or ");
+    // The second test is the first to need more than the allowance.
+    let many_primes = ["is_prime(2^4000 + 15)", "is_prime(2^1257787 - 1)"].repeat(1000).join(" or ");
     let many_powers = vec!["3^9000000"; 2000].join(" + ");
     for text in
         ["powmod(3, 10^100000, 10^100000 + 1)", "1/3^8000000 + 1/7^4000000 > 0", &many_primes, &many_powers]

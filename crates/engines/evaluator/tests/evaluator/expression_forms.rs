@@ -209,7 +209,7 @@ fn an_unsettled_condition_is_refused() {
     ] {
         assert_eq!(words(&refusal(&text.replace('?', UNSETTLED))), Words::ConditionAgrees, "{text}");
     }
-    let probable = refusal_at_point("if(is_prime(10^200 + 357), 1, 1) == 1", 1).unwrap();
+    let probable = refusal_at_point("if(is_prime(2^4096 + 1761), 1, 1) == 1", 1).unwrap();
     assert_eq!(words(&probable), Words::ConditionProbablePrime);
 }
 
@@ -362,7 +362,7 @@ fn the_estimated_work_for_a_regular_range_is_enough_and_not_far_more() {
         "sum(k in 1..=30000: 1/k) > 0",
         "sum(k in 1..=3000: ln(k)) > 0",
         "sum(k in 1..=12000: ln(k)) > 0",
-        "powmod(3, 10^1500, 10^1500 + 1) >= 0",
+        "powmod(3, 2^63, 10^60000 + 1) >= 0",
     ] {
         let refusal = refusal_at_point(body, 1).unwrap_or_else(|| panic!("{body}"));
         assert_eq!(words(&refusal), Words::TryEstimatedWork, "{body}");

@@ -19,6 +19,7 @@ mod far_ends;
 mod function_rows;
 mod kept_sieves;
 mod lanes;
+mod long_primes;
 mod long_scans;
 mod prime_loop_statements;
 mod prime_loops;

@@ -113,7 +113,14 @@ fn assert_same_when_shared(cluster: Cluster, reducer: &str, header: &str, body: 
         Some(BlockEnd::Refused(Vec::new(), Refusal { kind: RefusalKind::Depth, message: "x".into() }));
     falsified.unsettled = None;
     assert_eq!(evaluate(&text, &[falsified]).to_string(), "refused: x", "the known scan is used: {text}");
-    assert_eq!(shown(&evaluate(&text, &[known])), shown(&evaluate(&text, &[])), "{text} in {cluster:?}");
+    // A line that knows any scan is evaluated, even if its words suggest long tests. This one belongs to no reducer.
+    let mut unrelated = known.clone();
+    unrelated.request.header = None;
+    assert_eq!(
+        shown(&evaluate(&text, &[known])),
+        shown(&evaluate(&text, &[unrelated])),
+        "{text} in {cluster:?}"
+    );
 }
 
 #[test]
@@ -324,17 +331,17 @@ fn what_no_scan_can_answer_stays_refused() {
 
 #[test]
 fn hits_that_rest_on_probable_primes_are_listed_apart() {
-    // Both numbers are prime, and their neighbours are hard to factor.
+    // Both numbers are prime, and too long for a proof.
     let found = |condition: &str| {
         let text = format!(
-            "find n in 1..=10^4 if n == 67 or n == 68 or n == 427: let p = 10^150 + n: {condition} or sum(k in 1..=0: k) > 0"
+            "find n in 1..=10^4 if n == 1761 or n == 1762 or n == 7227: let p = 2^4096 + n: {condition} or sum(k in 1..=0: k) > 0"
         );
         let blocks = QUICK.blocks(&text, &request(&text));
         let unsettled: u64 =
             blocks.iter().filter_map(|block| block.unsettled.as_ref()).map(|points| points.count).sum();
         (blocks.into_iter().flat_map(|block| block.extras.probable.listed).collect::<Vec<_>>(), unsettled)
     };
-    assert_eq!(found("is_prime(p)"), (vec![vec![67], vec![427]], 2));
+    assert_eq!(found("is_prime(p)"), (vec![vec![1761], vec![7227]], 2));
     assert_eq!(found("not is_prime(p)"), (vec![], 2));
 }
 
@@ -350,14 +357,14 @@ fn a_known_scan_serves_only_the_values_that_it_has_captured() {
 #[test]
 fn a_reducer_is_requested_if_the_budget_runs_out_after_it() {
     // Each of these powers is charged much more than it takes.
-    let sum = "sum(n in 1..=20: powmod(0, 2^999 + n, 2^4000 + 1))";
+    let sum = "sum(n in 1..=20: powmod(0, 2^63 + n, 2^48000 + 1))";
     assert_eq!(evaluate(sum, &[]).to_string(), "0");
     assert_eq!(request(&format!("{sum} + prime_pi(10^14)")).sides, [(1, 20)]);
 }
 
 #[test]
 fn a_compared_count_with_a_probable_prime_is_not_refused() {
-    let count = "count(n in [67, 68]: is_prime(10^150 + n))";
+    let count = "count(n in [1761, 1762]: is_prime(2^4096 + n))";
     assert_eq!(QUICK.answer(&format!("{count} == 1")).0.to_string(), "probably prime");
     assert_eq!(request(count).header, None);
     assert!(matches!(evaluate(&format!("{count} + 1"), &[]), Answer::Refused(_)));
@@ -365,12 +372,12 @@ fn a_compared_count_with_a_probable_prime_is_not_refused() {
 
 #[test]
 fn a_first_ends_at_a_probable_prime_and_names_it() {
-    let in_place = "first(n in 60..: is_prime(10^150 + n))";
-    let requested = "first(n in -10^6..: n > 60 and is_prime(10^150 + n))";
+    let in_place = "first(n in 1760..: is_prime(2^4096 + n))";
+    let requested = "first(n in -10^6..: n > 1760 and is_prime(2^4096 + n))";
     for (text, scans) in [(in_place, 0), (requested, 1)] {
         let (answer, requests) = QUICK.answer(text);
         assert!(
-            answer.to_string().contains("the first hit may be 67, but that depends on a probable"),
+            answer.to_string().contains("the first hit may be 1761, but that depends on a probable"),
             "{answer}"
         );
         assert_eq!(requests, scans);

@@ -12,5 +12,6 @@ mod parsing;
 mod scans;
 mod searches;
 mod sharing;
+mod tested_sizes;
 mod typed;
 mod value_tables;

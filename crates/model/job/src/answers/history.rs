@@ -92,6 +92,11 @@ impl Version {
         self >= Self::Tenth
     }
 
+    /// In versions 1 to 9 no test of primality has a witness, and every audit of expressions is a sample.
+    pub(crate) fn audits_long_tests(self) -> bool {
+        self >= Self::Tenth
+    }
+
     /// Returns those of a task's formulas that this version has. Versions 1 to 8 lack the second formulas of e, Catalan's
     /// constant and the lemniscate constant.
     #[must_use]

@@ -343,6 +343,16 @@ pub(crate) trait TaskKind {
         &[Engine::Cpu]
     }
 
+    /// See [`Task::may_have_long_powers`].
+    fn may_have_long_powers(&self) -> bool {
+        false
+    }
+
+    /// See [`Task::shares_card`].
+    fn shares_card(&self) -> bool {
+        self.may_have_long_powers()
+    }
+
     fn execution(&self) -> Execution {
         Execution::default()
     }
@@ -377,12 +387,22 @@ pub(crate) trait TaskKind {
         AuditMethod::Nothing
     }
 
+    /// Returns whether [`AuditMethod::Chains`] replaces the method of [`TaskKind::audits`]. This may parse the task's text.
+    fn has_audited_chains(&self) -> bool {
+        false
+    }
+
+    /// See [`Task::is_evaluated_by_audits`].
+    fn is_evaluated_by_audits(&self) -> bool {
+        false
+    }
+
     /// Returns log2 of a proven bound on the probability that a wrong outcome passes one audit, if there is one.
     fn audit_error_log2(&self) -> Option<i32> {
         None
     }
 
-    /// The maximum size of the witness that an audit needs.
+    /// The maximum size of the witness for [`AuditMethod::Residues`].
     fn witness_bytes_max(&self) -> u64 {
         0
     }

@@ -30,7 +30,7 @@ use crate::{
     policy::Policy,
     screening::{ScreeningFindings, ScreeningPeriod},
     spec::JobSpec,
-    task::Task,
+    task::{Task, Weight},
 };
 
 pub use crate::{
@@ -283,6 +283,13 @@ impl Plan {
     #[must_use]
     pub fn has_kernel(&self) -> bool {
         self.tasks.has_kernel()
+    }
+
+    /// Returns whether some task has a kernel, or the first task may have long powers for a card.
+    #[must_use]
+    pub fn may_use_card(&self) -> bool {
+        self.has_kernel()
+            || self.task(0).is_some_and(|task| task.may_have_long_powers() && task.weight() == Weight::Heavy)
     }
 
     /// Says why some tasks have no GPU kernel, in words that follow `since`. `None` if nothing but their size can be the reason.

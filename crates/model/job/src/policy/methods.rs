@@ -3,6 +3,10 @@
 
 use wire::{domain::Engine, formula::Formula};
 
+/// A prime passes an audit by [`AuditMethod::Chains`] as composite with a probability of at most 2 to this power.
+/// The proof is in `crates/engines/compute/src/kinds/expressions/chains/check.rs`.
+pub const CHAIN_AUDIT_ERROR_LOG2: i32 = -36;
+
 /// The number of formulas and engines available for a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TaskMethods {
@@ -33,6 +37,9 @@ pub enum AuditMethod {
     /// The auditor checks the series sums, and the values derived from them, modulo primes. The prover
     /// retains the large intermediate numbers as its *witness*.
     Residues,
+    /// The auditor evaluates the statements with long tests of primality again. It takes "composite" from the prover's
+    /// witness, which has residues along the *chain* of squarings of each such test, and computes all else itself.
+    Chains,
 }
 
 impl AuditMethod {
@@ -41,14 +48,14 @@ impl AuditMethod {
     pub fn covers(self, formula: Formula) -> bool {
         match self {
             Self::Nothing => false,
-            Self::SampledItems => true,
+            Self::SampledItems | Self::Chains => true,
             Self::Residues => formula.sums_series(),
         }
     }
 
-    /// Returns whether an audit needs a witness in addition to the outcome.
+    /// Returns whether a prover must deliver a witness in addition to the outcome.
     #[must_use]
     pub fn needs_witness(self) -> bool {
-        self == Self::Residues
+        matches!(self, Self::Residues | Self::Chains)
     }
 }

@@ -19,7 +19,7 @@ use wire::{
 pub use fault::PolicyFault;
 pub use keys::{KEYS, PolicyKey};
 pub(crate) use keys::{REPLICAS_KEY, TABLE};
-pub use methods::{AuditMethod, TaskMethods};
+pub use methods::{AuditMethod, CHAIN_AUDIT_ERROR_LOG2, TaskMethods};
 pub(crate) use read::read;
 
 /// The voting rules of one job, validated by [`PolicyDraft::resolve`].

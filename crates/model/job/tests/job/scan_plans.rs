@@ -85,14 +85,13 @@ fn a_screening_samples_the_points_of_a_long_scan() {
 #[test]
 fn a_short_scan_is_shared_at_once_if_its_values_may_be_costly() {
     for (line, tasks) in [
-        ("find p in 9000..=9700 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1", 32),
-        ("find n in 2001..=2320: is_prime(3*2^n + 1)", 32),
-        ("find b in 1..=320: is_prime(b^256 + 1)", 32),
-        ("find n in 1..=320: is_prime(n! + 1)", 32),
+        ("find n in 2001..=2320: omega(3*2^n + 1) == 1", 32),
+        ("find b in 1..=320: is_prime(b^64 + 1)", 32),
+        ("find n in 1..=320: is_prime(10^100 + n) or is_prime(30! + n) or is_prime(fib(99) + n)", 32),
         ("count(n in 1..=320: sigma(1_000_000_000_000_000_000_000_000 + n) % 2 == 1)", 32),
         ("for n in 1..=320: zeta(1 + 1/n) > n", 32),
-        ("find n in 1..=100: is_prime(2^n - 1)", 1),
-        ("let m(p) = 2^p - 1: find p in 1..=320: is_prime(m(p))", 32),
+        ("find n in 1..=100: totient(2^n - 1) > n", 1),
+        ("let m(p) = 2^p - 1: find p in 1..=320: totient(m(p)) > p", 32),
         ("for n in 1..=320: 2^n > n", 1),
         ("for n in 5..=320: is_prime(n) or (n - 1)! % n == 0", 1),
         ("find n in 2^64..=2^64 + 320: is_prime(n^2 + (-1)^n) and n != 5", 1),
@@ -100,6 +99,40 @@ fn a_short_scan_is_shared_at_once_if_its_values_may_be_costly() {
         let plan = plan("", line);
         assert!(!plan.may_usually_grow(), "{line}");
         assert_eq!((plan.tasks(), ninth_plan(line).tasks()), (tasks, 1), "{line}");
+    }
+}
+
+#[test]
+fn a_scan_that_may_test_very_long_numbers_is_left_to_the_workers() {
+    for line in [
+        "find p in 9000..=9700 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1",
+        "find n in 2001..=2320: is_prime(3*2^n + 1)",
+        "find b in 1..=320: is_prime(b^256 + 1)",
+        "find n in 1..=2: is_prime(n! + 1)",
+        "for n in 1..=9: next_prime(10^200 + n) > 0",
+        "let m(p) = 2^p - 1: find p in 1..=320: is_prime(m(p))",
+    ] {
+        let plan = plan("", line);
+        assert!(matches!(plan.task(0), Some(Task::Expressions(_))) && plan.may_usually_grow(), "{line}");
+        assert!(matches!(ninth_plan(line).task(0), Some(Task::Scan(_))), "{line}");
+    }
+}
+
+#[test]
+fn a_line_that_may_test_a_very_long_number_is_heavy_and_keeps_checkpoints() {
+    for (line, is_long) in [
+        ("is_prime(2^1024 - 105) and is_prime(10^100 + 267) and is_prime(27! + 1)", false),
+        ("is_prime(7) and 2^86243 > 1", false),
+        ("is_prime(2^86243 - 1)", true),
+        ("is_prime(974! - 1)", true),
+        (&format!("powmod(3, 2^99, 1{}) > 1", "0".repeat(300)), true),
+    ] {
+        let task = plan("", line).task(0).expect("a task");
+        assert_eq!(
+            (task.weight() == Weight::Heavy, task.execution().is_resumable),
+            (is_long, is_long),
+            "{line}"
+        );
     }
 }
 

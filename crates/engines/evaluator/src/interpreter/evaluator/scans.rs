@@ -101,7 +101,7 @@ impl<'a> Evaluator<'a> {
     /// Stops the evaluation if an open reducer is clearly worth a scan.
     #[cold]
     pub(super) fn look_at_reducers(&mut self) -> Result<(), EvalStop> {
-        self.next_look_units = self.arithmetic.work.spent().saturating_mul(2);
+        self.next_look_units = self.arithmetic.work.spent_in_all().saturating_mul(2);
         let Some((requests, state)) = self.line() else { return Ok(()) };
         if requests.prepare_early_request(&state)? { Err(self.arithmetic.work.deny(0)) } else { Ok(()) }
     }

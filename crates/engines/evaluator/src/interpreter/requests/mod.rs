@@ -8,7 +8,8 @@
 //! - when a sample clearly shows that the budget will run out, for a reducer of at least 2^20 points. For a `count`
 //!   without `with`, 2^14 points are enough, since its scan neither rounds nor limits the result;
 //! - after a short try, for a `first`, `exists` or `all` of at least 2^14 points without `with`, and for a reducer with
-//!   running sums of integers, unless its own terms may be fractions or it is a product.
+//!   running sums of integers, unless its own terms may be fractions or it is a product;
+//! - with the same exceptions, when most of its work is [long](crate::budget::long), and seconds of that are to come.
 //!
 //! Of nested reducers the outermost is requested, unless it has only a few points and inner ones do the work. All
 //! of this depends on counted work alone, so every worker makes the same request.
@@ -25,7 +26,7 @@ use job::expressions::{
 };
 use wire::{
     codec,
-    limits::{LINE_REQUESTS_MAX, OUTCOME_OVERHEAD_BYTES_MAX, TASK_BYTES_MAX},
+    limits::{LINE_REQUESTS_MAX, OUTCOME_OVERHEAD_BYTES_MAX, TASK_BYTES_MAX, WORK_UNITS_MAX},
 };
 
 use self::captures::Captures;
@@ -113,7 +114,9 @@ struct PlacedReducer<'a> {
 struct BegunReducer {
     address: CodeAddress,
     bindings: usize,
+    /// The work of both kinds before it began, and the long work alone.
     spent_before: u64,
+    long_before: u64,
 }
 
 /// The parts of an evaluation that its requests read.
@@ -203,7 +206,12 @@ impl<'a> LineRequests<'a> {
     ) -> Result<Option<KnownReducer>, EvalStop> {
         let bindings = state.variables.bindings();
         self.begun.truncate(state.loops.reducer_count());
-        self.begun.push(BegunReducer { address, bindings, spent_before: state.work.spent() });
+        self.begun.push(BegunReducer {
+            address,
+            bindings,
+            spent_before: state.work.spent_in_all(),
+            long_before: state.work.spent_long(),
+        });
         if self.known.is_empty() {
             return Ok(None);
         }
@@ -239,7 +247,7 @@ impl<'a> LineRequests<'a> {
         else {
             return Ok(());
         };
-        let spent = state.work.spent() - begun.spent_before;
+        let spent = state.work.spent_in_all() - begun.spent_before;
         let least = self.costliest.as_ref().map_or(state.requested_units_min(), |(_, units)| *units);
         if spent > least
             && self.has_room()
@@ -283,7 +291,7 @@ impl<'a> LineRequests<'a> {
             if outer_points <= FEW_POINTS_MAX && is_within && depth + 1 < running.len() {
                 continue;
             }
-            let spent = u128::from(state.work.spent() - begun.spent_before);
+            let spent = u128::from(state.work.spent_in_all() - begun.spent_before);
             let estimate = spent * u128::from(progress.points) / u128::from(progress.passed.max(1));
             let site = self.reducers.get(&begun.address)?.site;
             let estimated_units = u64::try_from(estimate).unwrap_or(u64::MAX);
@@ -298,7 +306,7 @@ impl<'a> LineRequests<'a> {
         let Some(candidate) = self.candidate(state).filter(|_| !state.loops.has_iteration()) else {
             return Ok(false);
         };
-        let spent = state.work.spent() - candidate.begun.spent_before;
+        let spent = state.work.spent_in_all() - candidate.begun.spent_before;
         let exceeds = |factor: u64| {
             candidate.estimated_units - spent.min(candidate.estimated_units)
                 > factor.saturating_mul(state.work.remaining())
@@ -314,6 +322,8 @@ impl<'a> LineRequests<'a> {
             && exceeds(1)
             && candidate.progress.points >= TRIED_POINTS_MIN
             && candidate.progress.passed >= SHORT_SAMPLE_POINTS_MIN;
+        let has_long_work = state.work.spent_long() - candidate.begun.long_before > spent / 2
+            && candidate.estimated_units.saturating_sub(spent) > WORK_UNITS_MAX;
         if spent >= Self::LOOK_UNITS / 2 {
             let is_wanted = |scan: &Scan| {
                 // A scan rounds fractions, and limits a product more tightly.
@@ -321,6 +331,7 @@ impl<'a> LineRequests<'a> {
                 (scan.passes() == Passes::RunningSums
                     && (is_lossless || !self.rules.choices.keeps_lossy_sums_in_place))
                     || is_long_count
+                    || (has_long_work && is_lossless && scan.header.recurrence.is_none())
                     || (is_long
                         && (scan.header.recurrence.is_none() || !candidate.site.reducer.stops_early()))
             };

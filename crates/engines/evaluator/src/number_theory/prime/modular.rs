@@ -1,12 +1,16 @@
 //! Computes powers and Lucas sequences modulo a large number, in steps between which the task can be cancelled. The
 //! callers charge for them.
 
+use arithmetic::modular::{Power, lucas_term, squaring_meets};
 use rug::{Assign, Integer};
 
-use crate::budget::work::{EvalStop, WorkBudget, product_units};
+use crate::budget::{
+    long::LONG_BITS_MIN,
+    work::{EvalStop, WorkBudget, integer_bits, product_units},
+};
 
-/// For a modulus of up to this many bits, one call of GMP computes the power. It takes at most a tenth of a second.
-const ONE_STEP_BITS_MAX: u32 = 8192;
+/// For a modulus of up to this many bits, the preparations and checks of a long one would cost more than they gain.
+const PLAIN_LADDER_BITS_MAX: u32 = 1024;
 
 /// Returns the cost of [`power`] if the exponent and the modulus have `bits` bits. [`lucas`] costs twice as much.
 pub(super) fn power_units(bits: u64) -> u64 {
@@ -25,20 +29,36 @@ pub(super) fn power(
     exponent: &Integer,
     n: &Integer,
 ) -> Result<Integer, EvalStop> {
-    if n.significant_bits() <= ONE_STEP_BITS_MAX
+    if integer_bits(n) < LONG_BITS_MIN
         && let Some(power) = base.pow_mod_ref(exponent, n)
     {
         return Ok(power.into());
     }
-    let mut power = Integer::from(1);
-    for bit in (0..exponent.significant_bits()).rev() {
-        work.charge(0)?;
-        power = power.square() % n;
-        if exponent.get_bit(bit) {
-            power = power * base % n;
+    let base = base.modulo_ref(n).into();
+    Ok(Power { base, exponent: exponent.clone(), modulus: n.clone() }.value(work.control())?)
+}
+
+/// Returns whether `target` is among the first `count` terms of x, x^2 - `subtrahend`, and so on, modulo n.
+pub(super) fn squares_meet(
+    work: &mut WorkBudget<'_>,
+    mut x: Integer,
+    subtrahend: u32,
+    target: &Integer,
+    count: u32,
+    n: &Integer,
+) -> Result<bool, EvalStop> {
+    if n.significant_bits() > PLAIN_LADDER_BITS_MAX {
+        return Ok(squaring_meets(&x, subtrahend, target, count, n, work.control())?);
+    }
+    for term in 0..count {
+        if term > 0 {
+            x = (x.square() - subtrahend).modulo(n);
+        }
+        if x == *target {
+            return Ok(true);
         }
     }
-    Ok(power)
+    Ok(false)
 }
 
 /// Returns V(k) = t^k + t^-k modulo n, where t + 1/t = `trace` and k is `index`.
@@ -50,6 +70,9 @@ pub(super) fn lucas(
     index: &Integer,
     n: &Integer,
 ) -> Result<Integer, EvalStop> {
+    if n.significant_bits() > PLAIN_LADDER_BITS_MAX {
+        return Ok(lucas_term(trace, index, n, work.control())?);
+    }
     let mut low = Integer::from(2);
     let mut high = trace.clone();
     let mut product = Integer::new();

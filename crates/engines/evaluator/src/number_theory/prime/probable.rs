@@ -1,9 +1,10 @@
 //! Runs the tests that need no factors: every prime passes them, so a failure proves a number composite. The numbers
 //! are odd and above 2^64. The callers charge for the tests.
 
-use rug::{Assign, Integer};
+use arithmetic::modular::lucas_term;
+use rug::Integer;
 
-use super::modular::{lucas, power};
+use super::modular::{lucas, power, squares_meet};
 use crate::{
     budget::work::{EvalStop, WorkBudget, integer_bits, linear_units},
     words::is_prime_u64,
@@ -17,18 +18,8 @@ pub(super) fn is_strong_probable_prime(
 ) -> Result<bool, EvalStop> {
     let minus_one = Integer::from(n - 1_u32);
     let twos = minus_one.find_one(0).unwrap_or(0);
-    let mut power = power(work, &base.into(), &Integer::from(&minus_one >> twos), n)?;
-    if power == 1 || power == minus_one {
-        return Ok(true);
-    }
-    for _ in 1..twos {
-        work.charge(0)?;
-        power = power.square() % n;
-        if power == minus_one {
-            return Ok(true);
-        }
-    }
-    Ok(false)
+    let power = power(work, &base.into(), &Integer::from(&minus_one >> twos), n)?;
+    Ok(power == 1 || squares_meet(work, power, 0, &minus_one, twos, n)?)
 }
 
 /// A strong Lucas test. With the Miller-Rabin test to base 2 it makes a Baillie-PSW test.
@@ -53,18 +44,11 @@ pub(super) fn is_lucas_probable_prime(work: &mut WorkBudget<'_>, n: &Integer) ->
     }
     let order = Integer::from(n + 1_u32);
     let twos = order.find_one(0).unwrap_or(0);
-    let mut term = lucas(work, &trace, &(order >> twos), n)?;
+    let term = lucas(work, &trace, &(order >> twos), n)?;
     if term == 2 || Integer::from(n - &term) == 2 {
         return Ok(true);
     }
-    for _ in 1..twos {
-        if term.is_zero() {
-            return Ok(true);
-        }
-        work.charge(0)?;
-        term = (term.square() - 2_u32) % n;
-    }
-    Ok(false)
+    squares_meet(work, term, 2, &Integer::ZERO, twos.saturating_sub(1), n)
 }
 
 /// Returns the cost of the Jacobi symbol of a word modulo n.
@@ -72,27 +56,14 @@ pub(super) fn jacobi_units(n: &Integer) -> u64 {
     100 + 2 * linear_units(integer_bits(n))
 }
 
-/// The Lucas-Lehmer test, which decides n = 2^p - 1. Since 2^p = 1 modulo n, a shift and a sum replace the division.
+/// The Lucas-Lehmer test, which decides n = 2^p - 1.
 pub(super) fn is_mersenne_prime(work: &mut WorkBudget<'_>, n: &Integer) -> Result<bool, EvalStop> {
     let exponent = n.significant_bits();
     if !is_prime_u64(exponent.into()) {
         return Ok(false);
     }
-    // The state stays between -2 and n - 2.
-    let mut state = Integer::from(4);
-    let mut square = Integer::new();
-    for _ in 2..exponent {
-        work.charge(0)?;
-        square.assign(state.square_ref());
-        state.assign(&square >> exponent);
-        square.keep_bits_mut(exponent);
-        state += &square;
-        if state >= *n {
-            state -= n;
-        }
-        state -= 2_u32;
-    }
-    Ok(state.is_zero())
+    let index = Integer::from(1) << (exponent - 2);
+    Ok(lucas_term(&Integer::from(4), &index, n, work.control())?.is_zero())
 }
 
 #[cfg(test)]

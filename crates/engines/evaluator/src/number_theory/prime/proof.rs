@@ -24,7 +24,10 @@ use super::{
     Primality,
     ecm::{self, CurveChoice},
 };
-use crate::budget::work::{EvalStop, WorkBudget, integer_bits, linear_units};
+use crate::{
+    budget::work::{EvalStop, WorkBudget, integer_bits, linear_units},
+    words,
+};
 
 /// A proof may use `1 / PROOF_SHARES` of the remaining budget.
 pub(super) const PROOF_SHARES: u64 = 2;
@@ -97,24 +100,27 @@ impl ProofRules {
         }
     }
 
+    /// Like [`Self::prove`], but with no factors except those of trial division. These may be as large as the bit length,
+    /// which covers factorials and primorials. The number must be odd.
+    pub(super) fn prove_by_trial(
+        &self,
+        work: &mut WorkBudget<'_>,
+        n: &Integer,
+    ) -> Result<Primality, EvalStop> {
+        work.charge(trial_factoring_units(n))?;
+        let neighbours =
+            [false, true].map(|is_plus_one| small_factors(n, is_plus_one, wide_trial_limit(n)).0);
+        Ok((self.conclude)(work, n, &neighbours)?.unwrap_or(Primality::Probable))
+    }
+
     fn factor_by_trial(
         &self,
         work: &mut WorkBudget<'_>,
         n: &Integer,
         is_plus_one: bool,
     ) -> Result<PartialFactorization, EvalStop> {
-        let number = if is_plus_one { Integer::from(n + 1_u32) } else { Integer::from(n - 1_u32) };
         work.charge(u64::from(TRIAL_LIMIT) / 2 * linear_units(integer_bits(n)))?;
-        let mut rest = number.clone();
-        let mut primes = Vec::new();
-        for candidate in std::iter::once(2).chain((3..TRIAL_LIMIT).step_by(2)) {
-            if rest.is_divisible_u(candidate) {
-                let prime = Integer::from(candidate);
-                rest.remove_factor_mut(&prime);
-                primes.push(prime);
-            }
-        }
-        let mut neighbour = PartialFactorization { number, is_plus_one, primes, composites: Vec::new() };
+        let (mut neighbour, rest) = small_factors(n, is_plus_one, TRIAL_LIMIT);
         self.add_divisor(work, &mut neighbour, rest)?;
         Ok(neighbour)
     }
@@ -159,6 +165,32 @@ impl ProofRules {
         }
         Ok(())
     }
+}
+
+fn wide_trial_limit(n: &Integer) -> u32 {
+    n.significant_bits().max(TRIAL_LIMIT)
+}
+
+/// Returns a bound on the cost of the trial division of both n - 1 and n + 1.
+pub(super) fn trial_factoring_units(n: &Integer) -> u64 {
+    u64::from(wide_trial_limit(n)) * linear_units(integer_bits(n))
+}
+
+/// Divides n - 1 or n + 1 by the primes below `limit`, and also returns what remains.
+fn small_factors(n: &Integer, is_plus_one: bool, limit: u32) -> (PartialFactorization, Integer) {
+    let number = if is_plus_one { Integer::from(n + 1_u32) } else { Integer::from(n - 1_u32) };
+    let mut rest = number.clone();
+    let mut primes = Vec::new();
+    for candidate in
+        words::primes().map_while(|prime| u32::try_from(prime).ok().filter(|prime| *prime < limit))
+    {
+        if rest.is_divisible_u(candidate) {
+            let prime = Integer::from(candidate);
+            rest.remove_factor_mut(&prime);
+            primes.push(prime);
+        }
+    }
+    (PartialFactorization { number, is_plus_one, primes, composites: Vec::new() }, rest)
 }
 
 /// Returns the known prime powers that may be part of F, the largest first.

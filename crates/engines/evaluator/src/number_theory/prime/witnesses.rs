@@ -20,7 +20,10 @@ use super::{
     probable::jacobi_units,
     proof::{self, PartialFactorization, PrimePower},
 };
-use crate::budget::work::{EvalStop, WorkBudget, gcd_units, integer_bits, product_units};
+use crate::budget::{
+    long::ModulusCosts,
+    work::{EvalStop, WorkBudget, gcd_units, integer_bits, product_units},
+};
 
 /// The number of elements that are tried. Each fails to be a witness for a prime q with probability 1/q.
 const ELEMENTS: usize = 64;
@@ -54,10 +57,11 @@ pub(super) fn conclude(
     if !divisors::is_searchable(n, &factored) {
         return Ok(None);
     }
+    let long_costs = work.long.is_some().then(|| ModulusCosts::of(n));
     for neighbour in neighbours {
         let own = factors.iter().filter(|factor| factor.neighbour.is_plus_one == neighbour.is_plus_one);
         let primes = own.map(|factor| factor.prime).collect();
-        if let Some(failure) = (WitnessGroup { n, neighbour }).find_witnesses(work, primes)? {
+        if let Some(failure) = (WitnessGroup { n, neighbour, long_costs }).find_witnesses(work, primes)? {
             return Ok(Some(failure));
         }
     }
@@ -72,6 +76,8 @@ pub(super) fn conclude(
 struct WitnessGroup<'f> {
     n: &'f Integer,
     neighbour: &'f PartialFactorization,
+    /// `None` unless the proof is long work.
+    long_costs: Option<ModulusCosts>,
 }
 
 impl WitnessGroup<'_> {
@@ -145,11 +151,12 @@ impl WitnessGroup<'_> {
         exponent: &Integer,
     ) -> Result<Integer, EvalStop> {
         let units = integer_bits(exponent) * exponent_bit_units(integer_bits(self.n));
+        let long_costs = self.long_costs;
         if self.neighbour.is_plus_one {
-            work.charge(2 * units)?;
+            work.charge(long_costs.map_or(2 * units, |costs| costs.lucas_units(exponent)))?;
             lucas(work, element, exponent, self.n)
         } else {
-            work.charge(units)?;
+            work.charge(long_costs.map_or(units, |costs| costs.power_units(integer_bits(exponent))))?;
             power(work, element, exponent, self.n)
         }
     }

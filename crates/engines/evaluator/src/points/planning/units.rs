@@ -241,16 +241,20 @@ struct PointCost {
 
 impl SampledPart<'_> {
     fn cost(&self, point: &[i128], carried: &mut Vec<Carried>) -> Result<PointCost, Cancelled> {
-        let trial = self.evaluator.trial(point, carried, POINT_UNITS_MAX)?;
+        let trial = self.evaluator.presuming_trial(point, carried, POINT_UNITS_MAX)?;
         // A trial counts the primes from the beginning, and a task does not.
         if trial.is_refused(RefusalKind::Work) && self.pace != Pace::Ranks {
             let units = COSTLY_POINT_UNITS * u64::from(self.evaluator.answer_rules().work_factor());
-            return Ok(PointCost { units, spent_units: POINT_UNITS_MAX, is_false: false });
+            return Ok(PointCost {
+                units: units.max(trial.long_units),
+                spent_units: POINT_UNITS_MAX,
+                is_false: false,
+            });
         }
         Ok(PointCost {
-            units: self.pace.units(&trial),
+            units: self.pace.units(&trial).saturating_add(trial.long_units),
             spent_units: trial.spent_units + EXACT_POINT_UNITS,
-            is_false: trial.value == Ok(PointValue::Boolean(false)),
+            is_false: trial.value == Ok(PointValue::Boolean(false)) && trial.long_units == 0,
         })
     }
 }

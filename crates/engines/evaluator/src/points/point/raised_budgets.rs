@@ -91,6 +91,7 @@ impl PointEvaluator<'_> {
         let mut evaluator = self.evaluator(&point, self.point_units, Evidence::Ignored);
         // A sampled point gets no free work for counting primes, since that could take seconds.
         evaluator.work().ranks = Some(RankAccount::default());
+        evaluator.work().presume_long();
         // It reads the tables at the least scale, since the prefix for a far point could take hours.
         evaluator.read_tables(&self.tables, &[]);
         Ok(!self.trial_of(evaluator, &point, &mut Vec::new())?.is_too_costly())

@@ -39,6 +39,10 @@ pub(crate) struct PointTrial {
     pub(crate) value: Result<PointValue, EvalStop>,
     /// Includes the free work for counting primes, so it may exceed the budget.
     pub(crate) spent_units: u64,
+    /// The [long work](crate::budget::long) that is done or presumed. `spent_units` does not include it.
+    pub(crate) long_units: u64,
+    /// The length of the longest modulus whose power is presumed.
+    pub(crate) presumed_bits: u64,
     /// Whether every number was an integer of 128 bits.
     pub(crate) has_only_words: bool,
     /// Whether the scan's gate rejects the point, so that a sieve passes over it.
@@ -62,7 +66,7 @@ impl PointTrial {
         if has_routine && self.has_only_words {
             self.spent_units.div_ceil(ROUTINE_SPEEDUP)
         } else {
-            self.spent_units.saturating_add(EXACT_POINT_UNITS)
+            self.spent_units.saturating_add(self.long_units).saturating_add(EXACT_POINT_UNITS)
         }
     }
 }
@@ -77,6 +81,20 @@ impl PointEvaluator<'_> {
         units: u64,
     ) -> Result<PointTrial, Cancelled> {
         self.trial_with(Evidence::of_point(self.rules.choices, point, self.has_gate), point, carried, units)
+    }
+
+    /// Like [`Self::trial`], but only counts long work. If there is any, the value is a guess.
+    pub(crate) fn presuming_trial(
+        &self,
+        point: &[i128],
+        carried: &mut Vec<Carried>,
+        units: u64,
+    ) -> Result<PointTrial, Cancelled> {
+        let mut evaluator =
+            self.evaluator(point, units, Evidence::of_point(self.rules.choices, point, self.has_gate));
+        evaluator.work().presume_long();
+        evaluator.read_tables(&self.tables, point);
+        self.trial_of(evaluator, point, carried)
     }
 
     /// Like [`Self::trial`] for a scan that carries nothing, without the work for the checksum.
@@ -131,6 +149,8 @@ impl PointEvaluator<'_> {
         Ok(PointTrial {
             value,
             spent_units: evaluator.spent_units() + uncharged_units,
+            long_units: evaluator.work().spent_long(),
+            presumed_bits: evaluator.work().long.as_ref().map_or(0, |account| account.presumed_bits),
             has_only_words: evaluator.has_only_words(),
             fails_gate: is_before_gate && matches!(evaluator.evidence(), Evidence::Ignored),
             coverage: evaluator.coverage(),
@@ -172,7 +192,8 @@ impl PointEvaluator<'_> {
     ) -> Result<bool, Cancelled> {
         let variable = sum.terms.header.variables.len() - 1;
         let term = [&point[..variable], &[point[variable].saturating_add(sum.offset.into())]].concat();
-        Ok(!self.trial(&term, &mut Vec::new(), units)?.is_too_costly())
+        let trial = self.presuming_trial(&term, &mut Vec::new(), units)?;
+        Ok(!trial.is_too_costly() && trial.long_units <= units)
     }
 
     /// Returns which running sums a point reads, and the work for finding that out. Each evaluation may take `units`.
@@ -181,13 +202,15 @@ impl PointEvaluator<'_> {
         let mut sums: Vec<Carried> = (0..count).map(|index| Err(EvalStop::MissingSum(index))).collect();
         let mut spent_units = 0;
         for read in 0..count {
-            let trial = self.trial(point, &mut sums, units)?;
+            let trial = self.presuming_trial(point, &mut sums, units)?;
             spent_units += trial.spent_units;
             let Err(EvalStop::MissingSum(index)) = trial.value else {
                 let is_counterexample =
                     self.scan.goal == Goal::Holds && trial.value == Ok(PointValue::Boolean(false));
                 let sums_read = match read {
-                    0 if is_counterexample || trial.value.is_err() => SumsRead::NoneAtEnd,
+                    0 if trial.long_units == 0 && (is_counterexample || trial.value.is_err()) => {
+                        SumsRead::NoneAtEnd
+                    }
                     0 => SumsRead::None,
                     _ => SumsRead::Part,
                 };

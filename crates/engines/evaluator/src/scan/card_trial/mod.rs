@@ -6,7 +6,7 @@
 
 mod kernel;
 
-use arithmetic::control::Control;
+use arithmetic::{control::Control, modular::card::DryRun};
 use expression::{Function, Scan};
 use job::{
     answers::Version,
@@ -19,6 +19,7 @@ use self::kernel::{HandBack, TrialKernel, factors};
 pub use self::kernel::{KERNEL_TURNS_MAX, SIEVED_FACTOR_BITS};
 use super::{
     accelerator::BatchShape,
+    foresight::{meets_long_powers, tried_end},
     stage::{Stage, StageRules},
     walk::PointWalk,
 };
@@ -49,9 +50,29 @@ const SIEVED_ROW_POINTS_MIN: u128 = 1 << 10;
 /// No routine for a card depends on it.
 const AGREE_DIGITS: u32 = 20;
 
-/// Returns what keeps the first `positions` of a scan from a card, in the newest version of answers. The scan has a kernel.
+/// Returns what keeps the first `positions` of a scan from a card, in the newest version of answers.
 #[must_use]
 pub fn card_limit(scan: &Scan, positions: u128) -> Option<CardLimit> {
+    let limit = match scan.kernel_obstacle() {
+        Some(obstacle) => CardLimit { extent: CardExtent::Nothing, cause: obstacle.to_string() },
+        None => kernel_limit(scan, positions)?,
+    };
+    let has_long_powers = limit.extent < CardExtent::Most && has_long_powers(scan, positions);
+    Some(if has_long_powers { CardLimit { extent: CardExtent::LongPowers, ..limit } } else { limit })
+}
+
+/// Tries the middle and the end of the range.
+fn has_long_powers(scan: &Scan, positions: u128) -> bool {
+    let run = DryRun::beside(&Control::default());
+    let choices = Choices::of(Version::NEWEST);
+    let rules = AnswerRules { agree_digits: AGREE_DIGITS, choices, work: 1 };
+    let setup = PointSetup { rules, point_units: WORK_UNITS_MAX, captured: &[], control: run.control() };
+    let meets = |last: u128| meets_long_powers(scan, setup, &tried_end(&(0..=last)));
+    positions.checked_sub(1).is_some_and(|last| meets(last / 2) || meets(last))
+}
+
+/// Like [`card_limit`], for the scan's kernel alone.
+fn kernel_limit(scan: &Scan, positions: u128) -> Option<CardLimit> {
     let control = Control::default();
     let terms = scan.running.iter().flat_map(|running| &running.sums).map(|sum| &sum.terms);
     let limit = |(part, positions): (&Scan, u128)| {
@@ -73,7 +94,7 @@ pub fn card_limit(scan: &Scan, positions: u128) -> Option<CardLimit> {
     [(scan, positions)].into_iter().chain(parts).filter_map(limit).min_by_key(|limit| limit.extent)
 }
 
-/// Returns whether a card should leave a task to the cores, because [`card_limit`] gives it nothing of the scan.
+/// Returns whether a card should leave a task to the cores, because [`card_limit`] gives its kernel nothing of the scan.
 ///
 /// A card finds that out by itself, except in two cases. It could settle most points of a short task one by one, while the
 /// cores do nearly all the work. And it could factor just enough numbers by trial division, far more slowly than the cores.

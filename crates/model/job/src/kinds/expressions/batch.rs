@@ -9,8 +9,11 @@ use wire::{codec, limits::OUTCOME_OVERHEAD_BYTES_MAX};
 
 use super::{
     PackedStrings,
+    audited_chains::{AuditedLines, has_chains},
     known_scan::KnownScan,
+    long_tests::has_long_tests,
     request_samples::RequestingLine,
+    scan_task::names_powers,
     shared_line::{PlanRules, WORK_DEFAULT, budget_growth},
     split::{ExpressionSplit, SplitUnit},
 };
@@ -19,13 +22,13 @@ use crate::{
     capability::Need,
     kinds::{
         Outcome, Task,
-        traits::{RequestedWork, TaskKind, Weight},
+        traits::{Execution, RequestedWork, TaskKind, Weight},
     },
     policy::AuditMethod,
 };
 
 /// A batch with up to this many expressions takes milliseconds.
-const LIGHT_EXPRESSIONS_MAX: u64 = 64;
+const LIGHT_EXPRESSIONS_MAX: usize = 64;
 
 /// A batch of independent expressions.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -77,6 +80,19 @@ const fn is_default_work(work: &u32) -> bool {
     *work == WORK_DEFAULT
 }
 
+impl Batch {
+    /// Returns whether a line may test a long number for primality. Its audit then has a witness.
+    #[must_use]
+    pub fn has_chains(&self) -> bool {
+        self.expressions.iter().any(|text| has_chains(text, self.answers))
+    }
+
+    #[must_use]
+    pub fn audited_lines(&self) -> AuditedLines {
+        AuditedLines::of(&self.expressions, self.answers)
+    }
+}
+
 impl TaskKind for Batch {
     fn requested_work(&self, outcome: &Outcome) -> Vec<RequestedWork> {
         let Outcome::Answers(answers) = outcome else { return Vec::new() };
@@ -86,6 +102,10 @@ impl TaskKind for Batch {
             .zip(answers)
             .filter_map(|(text, answer)| line.requested_work(text, answer))
             .collect()
+    }
+
+    fn may_have_long_powers(&self) -> bool {
+        self.expressions.iter().any(|text| names_powers(text, self.answers))
     }
 
     fn needs(&self) -> Vec<Need> {
@@ -100,18 +120,40 @@ impl TaskKind for Batch {
         AuditMethod::SampledItems
     }
 
+    fn has_audited_chains(&self) -> bool {
+        self.has_chains()
+    }
+
+    fn is_evaluated_by_audits(&self) -> bool {
+        self.audited_lines().are_audited_whole()
+    }
+
     fn outcome_bytes_max(&self) -> u64 {
         answers_bytes_max(self.expressions.len() as u64)
     }
 
     fn weight(&self) -> Weight {
         let budgets = self.expressions.len() as u64 * budget_growth(self.agree_digits, self.answers);
-        let is_light = budgets <= LIGHT_EXPRESSIONS_MAX && self.work == WORK_DEFAULT;
+        let is_light =
+            budgets <= LIGHT_EXPRESSIONS_MAX as u64 && self.work == WORK_DEFAULT && !self.has_long_tests();
         if is_light { Weight::Light } else { Weight::Heavy }
     }
 
     fn is_cheap_to_recompute(&self) -> bool {
         self.work == WORK_DEFAULT && budget_growth(self.agree_digits, self.answers) == 1
+    }
+
+    fn execution(&self) -> Execution {
+        Execution { is_resumable: self.has_long_tests(), ..Execution::default() }
+    }
+}
+
+impl Batch {
+    /// Returns whether a line may take a minute, with the allowance that versions from 10 on have for that. The first
+    /// lines stand for a long list.
+    #[must_use]
+    pub fn has_long_tests(&self) -> bool {
+        self.answers.cuts_by_work() && self.expressions.iter().take(LIGHT_EXPRESSIONS_MAX).any(has_long_tests)
     }
 }
 

@@ -5,6 +5,7 @@ use serde::Serialize;
 use wire::thousands::with_commas;
 
 use super::{
+    long_tests::has_long_tests,
     plan::ExpressionPlan,
     split::{SplitUnit, UnitKind},
 };
@@ -19,6 +20,8 @@ const OBSTACLE_STATEMENTS_MAX: usize = 64;
 const TRIED_STATEMENTS_MAX: usize = 10;
 /// A search without an end is tried at this many positions.
 const OPEN_POSITIONS: u128 = 1 << 24;
+
+const LONG_POWERS: &str = "its long powers can go to a GPU that is faster";
 
 /// How the workers will compute one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -95,20 +98,16 @@ impl StatementForecast {
     fn add_card(&mut self, expected: &ExpectedScan, trial: CardTrial) -> String {
         const PROMISE: &str = "run on a GPU, where a worker has one";
         let obstacle = expected.scan.kernel_obstacle();
-        let limit = match obstacle {
-            Some(obstacle) => Some(CardLimit { extent: CardExtent::Nothing, cause: obstacle.to_string() }),
-            None => expected.scan.positions().and_then(|positions| {
-                trial(
-                    &expected.scan,
-                    if expected.is_open { positions.min(OPEN_POSITIONS) } else { positions },
-                )
-            }),
-        };
+        let tried = expected.scan.positions().and_then(|positions| {
+            trial(&expected.scan, if expected.is_open { positions.min(OPEN_POSITIONS) } else { positions })
+        });
+        let limit =
+            tried.or_else(|| Some(CardLimit { extent: CardExtent::Nothing, cause: obstacle?.to_string() }));
         let Some(CardLimit { extent, cause }) = limit else {
             self.gpu = true;
             return PROMISE.to_owned();
         };
-        if extent == CardExtent::Most {
+        if extent >= CardExtent::LongPowers {
             self.gpu = true;
         } else if self.gpu_obstacle.is_none() {
             self.gpu_obstacle = Some(cause.clone());
@@ -117,6 +116,9 @@ impl StatementForecast {
         match extent {
             CardExtent::Nothing => format!("not run on a GPU, since {cause}"),
             CardExtent::Part => format!("run on a GPU only in part, since {cause}"),
+            CardExtent::LongPowers => {
+                format!("evaluated on the CPU, since {cause}; {LONG_POWERS}")
+            }
             CardExtent::Most => format!("{PROMISE}, but not throughout, since {cause}"),
         }
     }
@@ -145,7 +147,11 @@ fn forecast(
     let scans = match expected_scans(unit, completed, is_measured) {
         Ok(scans) => scans,
         Err(obstacle) => {
-            forecast.notes.push(format!("not shared, not sieved and not run on a GPU, since {obstacle}"));
+            forecast.notes.push(if has_long_tests(completed) {
+                format!("not shared and not sieved, since {obstacle}; {LONG_POWERS}")
+            } else {
+                format!("not shared, not sieved and not run on a GPU, since {obstacle}")
+            });
             forecast.gpu_obstacle = Some(obstacle);
             return forecast;
         }

@@ -6,6 +6,7 @@
 
 mod amount;
 mod answer;
+mod audited_chains;
 mod batch;
 mod classify;
 mod conclusion;
@@ -19,6 +20,7 @@ mod inline;
 mod known_scan;
 mod line_assembler;
 mod line_stage;
+mod long_tests;
 mod look_on;
 mod normalize;
 mod open_answer;
@@ -50,6 +52,7 @@ mod split;
 mod stage_tasks;
 mod stretches;
 mod table_file;
+mod tokens;
 mod total;
 mod uncertainty;
 mod unfinished_lines;
@@ -63,6 +66,7 @@ use wire::limits::{
 
 pub use answer::{Answer, Checksum};
 pub(crate) use answer::{decode_all_true, encode_all_true};
+pub use audited_chains::{AuditedLines, SAMPLED_LINES};
 pub use batch::Batch;
 pub use coverage::{AnswerNote, Coverage, HeaderCoverage};
 pub use difference::{ComparedPlace, ComparedRun, Difference};
@@ -77,7 +81,7 @@ pub use refusal::{Message, Refusal, RefusalKind, Words};
 pub use scan_length::is_long_scan;
 pub use scan_request::{RequestedPart, ScanPass, ScanPasses, ScanRequest, ScanSummary, SharedRequest};
 pub use scan_shape::ShapeFault;
-pub use scan_task::{ScanTask, ScanText};
+pub use scan_task::{ScanTask, ScanText, names_powers};
 pub use scan_value::{CarriedValue, ScanValue, SignedBytes, ValueTotal};
 pub use scanned::{BlockEnd, BlockExtras, Point, ProbableHits, ScannedBlock, ScannedBlocks, UnsettledPoints};
 pub use search_range::SearchRange;

@@ -270,6 +270,13 @@ words! {
     DivergentSeries = "`hypergeometric` of a series that diverges",
     NearDivergence = "a hypergeometric series that cannot be told from a divergent one",
     LongTable = "a function whose series would take too much memory",
+    // A sentence of version 10, and the fragments for its time.
+    LongPower = "a power or a test of primality modulo a number of {} bits takes about {} on one core, which is more than \
+                 the job allows; it needs the key `work = {}` or `ask --work {}`",
+    Seconds = "{} seconds",
+    Minutes = "{} minutes",
+    Hours = "{} hours",
+    Days = "{} days",
 }
 
 impl Words {

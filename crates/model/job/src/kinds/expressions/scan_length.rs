@@ -6,7 +6,12 @@
 use expression::{Dialect, Feature, Function, Goal, Scan};
 use wire::limits::REQUESTED_POSITIONS_MAX;
 
-use super::{scan_task::ScanText, shared_line::LONG_SCAN_TASKS};
+use super::{
+    long_tests::has_long_tests,
+    scan_task::ScanText,
+    shared_line::LONG_SCAN_TASKS,
+    tokens::{GROWING_WORDS, tested, tokens},
+};
 
 /// A short scan has a task for this many positions, divided by the job's `work`.
 const TASK_POSITIONS: u128 = 1 << 18;
@@ -45,9 +50,6 @@ const SLOW_WORDS: [&str; 10] = [
     "bessel_y",
     "struve_h",
 ];
-/// These may give long numbers.
-const GROWING_WORDS: [&str; 8] =
-    ["!", "factorial", "binomial", "fib", "partitions", "bernoulli", "gamma", "product"];
 /// These are slow for long numbers, as all functions are that a sieve computes for short ones.
 const TESTING_WORDS: [&str; 6] =
     ["powmod", "multiplicative_order", "divisors", "prime_factors", "iterate", "steps"];
@@ -76,13 +78,20 @@ pub fn is_long_scan(text: &str, dialect: Dialect, work: u32) -> bool {
 impl ScanLength<'_> {
     /// A `product` is never long, since fewer tasks could make the values of its blocks too large.
     pub(super) fn is_long(self) -> bool {
-        let requested_positions = LONG_SCAN_TASKS + 1..=REQUESTED_POSITIONS_MAX.into();
+        let Some(positions) =
+            self.scan.positions().filter(|positions| *positions <= REQUESTED_POSITIONS_MAX.into())
+        else {
+            return false;
+        };
+        let has_much_work = || {
+            self.tasks_by_length() > LONG_SCAN_TASKS
+                || self.scan.estimated_points() > SHORT_POINTS_MAX
+                || (self.weighted_positions() > COSTLY_POSITIONS_MAX && self.value_cost() != ValueCost::Low)
+        };
         self.scan.goal != Goal::Product
             && !self.scan.is_far()
-            && self.scan.positions().is_some_and(|positions| requested_positions.contains(&positions))
-            && (self.tasks_by_length() > LONG_SCAN_TASKS
-                || self.scan.estimated_points() > SHORT_POINTS_MAX
-                || (self.weighted_positions() > COSTLY_POSITIONS_MAX && self.value_cost() != ValueCost::Low))
+            && ((positions > LONG_SCAN_TASKS && has_much_work())
+                || (positions > 1 && has_long_tests(self.statement.text())))
     }
 
     /// Returns the tasks that the number of positions calls for.
@@ -121,24 +130,14 @@ impl ScanLength<'_> {
             TESTING_WORDS.contains(&token)
                 || sieved_task_positions(token.as_bytes(), self.scan.dialect).is_some()
         };
-        // A name may take a long number into any test.
-        let tests_all = tokens.contains(&"let") && tokens.iter().any(|token| is_test(token));
-        let mut cost = ValueCost::Low;
-        // The number of open parentheses from the outermost test on.
-        let mut tested_depth = 0_usize;
-        for (at, token) in tokens.iter().enumerate() {
-            match *token {
-                "(" if tested_depth > 0 || tokens[..at].last().is_some_and(|name| is_test(name)) => {
-                    tested_depth += 1;
-                }
-                ")" => tested_depth = tested_depth.saturating_sub(1),
-                _ if SLOW_WORDS.contains(token) => return ValueCost::High,
-                _ if !is_long_number(&tokens, at) => {}
-                _ if tests_all || tested_depth > 0 => return ValueCost::High,
-                _ => cost = ValueCost::Medium,
-            }
+        let is_long = |at| is_long_number(&tokens, at);
+        if tokens.iter().any(|token| SLOW_WORDS.contains(token)) || tested(&tokens, is_test).any(is_long) {
+            ValueCost::High
+        } else if (0..tokens.len()).any(is_long) {
+            ValueCost::Medium
+        } else {
+            ValueCost::Low
         }
-        cost
     }
 }
 
@@ -158,22 +157,6 @@ fn sieved_task_positions(word: &[u8], dialect: Dialect) -> Option<u128> {
         return Some(GATED_TASK_POSITIONS);
     }
     Function::named(word, dialect).any(|function| function.row().is_sieved).then_some(SIEVED_TASK_POSITIONS)
-}
-
-/// Splits a text into its words, the sign `!=`, and its other visible ASCII characters.
-fn tokens(mut text: &str) -> Vec<&str> {
-    let mut tokens = Vec::new();
-    loop {
-        text = text.trim_start_matches(|sign: char| !sign.is_ascii_graphic());
-        if text.is_empty() {
-            return tokens;
-        }
-        let after_word = text.trim_start_matches(|sign: char| sign.is_ascii_alphanumeric() || sign == '_');
-        let sign_bytes = if text.starts_with("!=") { 2 } else { 1 };
-        let (token, rest) = text.split_at((text.len() - after_word.len()).max(sign_bytes));
-        tokens.push(token);
-        text = rest;
-    }
 }
 
 /// Returns whether the token at `at` may give a long number.

@@ -17,6 +17,8 @@ use wire::{
 };
 
 use super::{
+    audited_chains::{WHOLE_POSITIONS_MAX, has_chains},
+    long_tests::has_long_tests,
     scan_request::{RequestedPart, ScanPass},
     scan_value::CarriedValue,
     scanned::ScannedBlock,
@@ -96,6 +98,7 @@ struct ParsedText {
     in_analysis: OnceLock<Option<Scan>>,
     in_ninth: OnceLock<Option<Scan>>,
     in_tenth: OnceLock<Option<Scan>>,
+    has_chains: OnceLock<bool>,
 }
 
 impl ScanText {
@@ -129,6 +132,11 @@ impl ScanText {
             .as_ref()
     }
 
+    /// Returns whether the statement may test a long number for primality.
+    pub(super) fn has_chains(&self, answers: Version) -> bool {
+        answers.audits_long_tests() && *self.0.has_chains.get_or_init(|| has_chains(self.text(), answers))
+    }
+
     /// Returns whether a position may stand for many steps. The rule reads only words, so that a verifier can follow it
     /// easily.
     pub(super) fn has_loops(&self, dialect: Dialect) -> bool {
@@ -155,6 +163,7 @@ impl From<String> for ScanText {
             in_analysis: OnceLock::new(),
             in_ninth: OnceLock::new(),
             in_tenth: OnceLock::new(),
+            has_chains: OnceLock::new(),
         }))
     }
 }
@@ -254,6 +263,17 @@ impl ScanTask {
         if goal == Goal::Find { self.hits.into() } else { 0 }
     }
 
+    /// Returns whether an auditor evaluates all positions again, with a witness of the long tests.
+    ///
+    /// That depends on the whole statement. The first tasks of a search may have only short candidates, but they cost little,
+    /// and the search is proven only with them.
+    #[must_use]
+    pub fn is_audited_whole(&self) -> bool {
+        // A task that looks on has a single block, so a sample would take all of it anyway.
+        (self.looks_on || self.last.abs_diff(self.first) < WHOLE_POSITIONS_MAX)
+            && self.statement.has_chains(self.answers)
+    }
+
     fn position_count(&self) -> u128 {
         self.last.saturating_sub(self.first).saturating_add(1)
     }
@@ -313,6 +333,19 @@ impl TaskKind for ScanTask {
         if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }
     }
 
+    fn may_have_long_powers(&self) -> bool {
+        names_powers(self.statement.text(), self.answers)
+    }
+
+    fn shares_card(&self) -> bool {
+        // A kernel needs far more points than these.
+        let has_few_points = || {
+            self.last.abs_diff(self.first) <= LIGHT_SCAN_SPAN_MAX
+                && !self.statement.has_loops(self.answers.dialect())
+        };
+        self.may_have_long_powers() && (has_few_points() || !self.engines().contains(&Engine::Gpu))
+    }
+
     fn needs(&self) -> Vec<Need> {
         self.answers.max(Version::Fourth).need().into_iter().collect()
     }
@@ -340,6 +373,14 @@ impl TaskKind for ScanTask {
         AuditMethod::SampledItems
     }
 
+    fn has_audited_chains(&self) -> bool {
+        self.is_audited_whole()
+    }
+
+    fn is_evaluated_by_audits(&self) -> bool {
+        self.is_audited_whole()
+    }
+
     fn outcome_bytes_max(&self) -> u64 {
         // The overhead covers a refusal.
         let overhead_bytes = 2 * OUTCOME_OVERHEAD_BYTES_MAX;
@@ -365,12 +406,20 @@ impl TaskKind for ScanTask {
             && self.work == 1
             && self.requested.is_none()
             && !self.statement.has_loops(self.answers.dialect())
+            && !(self.answers.cuts_by_work() && has_long_tests(self.statement.text()))
         {
             Weight::Light
         } else {
             Weight::Heavy
         }
     }
+}
+
+/// Returns whether `text` has a test of primality, a `powmod`, or perhaps the remainder of a power.
+#[must_use]
+pub fn names_powers(text: &str, answers: Version) -> bool {
+    answers >= Version::Tenth
+        && (text.contains("_prime") || text.contains("powmod") || (text.contains('%') && text.contains('^')))
 }
 
 /// Returns whether the blocks of such a scan have a value.
