@@ -51,9 +51,11 @@ impl GpuUse {
                 && plan.task(0).is_some_and(|task| task.weight() != Weight::Heavy)
         };
         match () {
-            () if !plan.has_kernel() => Self::Closed(IdleCardCause::NoKernel),
+            () if !plan.may_use_card() => Self::Closed(IdleCardCause::NoKernel),
             () if prefers_gpu => Self::Preferred,
-            () if policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device)) => {
+            () if plan.has_kernel()
+                && policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device)) =>
+            {
                 Self::Needed
             }
             () if is_light() => Self::Closed(IdleCardCause::TooSmall),

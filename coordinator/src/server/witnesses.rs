@@ -1,4 +1,4 @@
-//! Stores the witnesses of the audits in progress. A witness is several times as large as its outcome and is
+//! Stores the witnesses of the audits in progress. A witness is far larger than its outcome and is
 //! useless after the verdict. Witnesses do not survive a restart, because open tasks are recomputed.
 
 use std::{io, path::Path};
@@ -10,12 +10,12 @@ const MEMORY_BYTES_MAX: usize = 128 * 1024 * 1024;
 /// The subdirectory of the state directory for witnesses that do not fit in memory.
 pub const WITNESSES_DIR: &str = "witnesses";
 
-/// Witnesses, keyed by outcome digest and prover.
+/// Witnesses, keyed by [name](job::task::Task::witness_name) and prover.
 #[derive(Debug)]
 pub struct Witnesses(BlobStore);
 
-fn key(outcome: Digest, prover: NodeId) -> Digest {
-    node_digest(&outcome, &Digest(prover.0))
+fn key(name: Digest, prover: NodeId) -> Digest {
+    node_digest(&name, &Digest(prover.0))
 }
 
 impl Witnesses {
@@ -27,27 +27,27 @@ impl Witnesses {
     }
 
     /// Prepares to fetch a witness of at most `limit_bytes` without holding it.
-    pub fn spool(&self, outcome: Digest, prover: NodeId, limit_bytes: u64) -> SpooledBlob {
-        self.0.spool(BlobName::Witness(outcome, prover), limit_bytes)
+    pub fn spool(&self, name: Digest, prover: NodeId, limit_bytes: u64) -> SpooledBlob {
+        self.0.spool(BlobName::Witness(name, prover), limit_bytes)
     }
 
     /// Stores a witness, replacing any earlier one. May block on the disk.
     ///
     /// # Errors
     /// Fails if the disk write fails.
-    pub fn put(&self, outcome: Digest, prover: NodeId, witness: LooseBlob) -> io::Result<()> {
-        self.remove(outcome, prover);
-        self.0.put_loose(key(outcome, prover), witness)
+    pub fn put(&self, name: Digest, prover: NodeId, witness: LooseBlob) -> io::Result<()> {
+        self.remove(name, prover);
+        self.0.put_loose(key(name, prover), witness)
     }
 
-    pub fn remove(&self, outcome: Digest, prover: NodeId) {
-        self.0.remove(&key(outcome, prover));
+    pub fn remove(&self, name: Digest, prover: NodeId) {
+        self.0.remove(&key(name, prover));
     }
 
     /// # Errors
     /// Fails on a disk error.
-    pub async fn open_blob(&self, outcome: Digest, prover: NodeId) -> io::Result<Option<Blob>> {
-        self.0.open(&key(outcome, prover)).await
+    pub async fn open_blob(&self, name: Digest, prover: NodeId) -> io::Result<Option<Blob>> {
+        self.0.open(&key(name, prover)).await
     }
 }
 

@@ -316,7 +316,7 @@ impl BlobSource for WorkerBlobs {
             }
             BlobName::Head => Ok(Some(self.0.head())),
             BlobName::AttachedFile(digest) => self.0.file(digest).await,
-            BlobName::Witness(outcome, prover) => self.0.witnesses.open_blob(outcome, prover).await,
+            BlobName::Witness(name, prover) => self.0.witnesses.open_blob(name, prover).await,
             BlobName::Certificate(job, index) => {
                 let (reply, certificate) = oneshot::channel();
                 let request = CoreRequest::Certificate { job, index, reply };

@@ -29,8 +29,14 @@ impl Core {
             return self.apply_or_log(Input::EvidenceHeld { job, index, prover: order.prover });
         }
         let Some(plan) = record.definition.as_ref().map(|work| Arc::clone(&work.plan)) else { return };
-        if witness {
-            record.witnesses.entry(index).or_default().push((order.outcome, order.prover));
+        let task = witness.then(|| plan.task(index)).flatten();
+        let wanted = task.map(|task| WantedWitness {
+            name: task.witness_name(order.outcome),
+            limit_bytes: task.witness_bytes_max(),
+        });
+        let witness_name = wanted.map(|wanted| wanted.name);
+        if let Some(name) = witness_name {
+            record.witnesses.entry(index).or_default().push((name, order.prover));
         }
         let fetch = EvidenceFetch {
             connection: self.connections.of_worker(order.prover),
@@ -42,7 +48,7 @@ impl Core {
         };
         let mut claim = self.room.gate.empty_claim();
         background.spawn(async move {
-            let result = fetch.run(is_stored, witness, &mut claim).await;
+            let result = fetch.run(is_stored, wanted, &mut claim).await;
             if let Some(error) = result.as_ref().err().and_then(WorkerFetchError::disk_error) {
                 claim.note_failure(error);
             }
@@ -50,12 +56,12 @@ impl Core {
                 let subject = FetchSubject::Evidence { order, witness };
                 return Some(CoreEvent::FetchPostponed(PostponedFetch { job, index, subject, length_bytes }));
             }
-            Some(CoreEvent::EvidenceFetched(EvidenceFetched { job, index, order, result }))
+            Some(CoreEvent::EvidenceFetched(EvidenceFetched { job, index, order, witness_name, result }))
         });
     }
 
     pub(super) fn on_evidence_fetched(&mut self, fetched: EvidenceFetched) {
-        let EvidenceFetched { job, index, order, result } = fetched;
+        let EvidenceFetched { job, index, order, witness_name, result } = fetched;
         let AuditOrder { outcome, prover, .. } = order;
         match result {
             Ok(was_fetched) => {
@@ -78,17 +84,25 @@ impl Core {
         {
             // The task was decided during the fetch, so the cleanup at the verdict missed this witness.
             self.drop_witnesses(job, index);
-            self.stores.witnesses.remove(outcome, prover);
+            if let Some(name) = witness_name {
+                self.stores.witnesses.remove(name, prover);
+            }
         }
     }
 
     /// Deletes the witnesses of a task whose audits are finished.
     pub(super) fn drop_witnesses(&mut self, job: JobId, index: u64) {
         let witnesses = self.jobs.get_mut(job).and_then(|record| record.witnesses.remove(&index));
-        for (outcome, prover) in witnesses.into_iter().flatten() {
-            self.stores.witnesses.remove(outcome, prover);
+        for (name, prover) in witnesses.into_iter().flatten() {
+            self.stores.witnesses.remove(name, prover);
         }
     }
+}
+
+#[derive(Debug, Clone, Copy)]
+struct WantedWitness {
+    name: Digest,
+    limit_bytes: u64,
 }
 
 /// A background fetch of evidence from a prover.
@@ -106,15 +120,14 @@ impl EvidenceFetch {
     async fn run(
         self,
         is_stored: bool,
-        witness: bool,
+        witness: Option<WantedWitness>,
         claim: &mut FileClaim,
     ) -> Result<bool, WorkerFetchError> {
         let Self { connection, outcomes, witnesses, plan, index, order } = self;
         let connection = connection.ok_or(WorkerFetchError::NotConnected)?;
         let AuditOrder { outcome, prover, .. } = order;
-        if witness {
-            let limit_bytes = plan.task(index).map_or(0, |task| task.witness_bytes_max());
-            fetch_witness(&connection, witnesses, outcome, prover, limit_bytes, claim).await?;
+        if let Some(wanted) = witness {
+            fetch_witness(&connection, witnesses, wanted, prover, claim).await?;
         }
         if !is_stored {
             fetch_and_store(&connection, &outcomes, &plan, index, outcome, claim).await?;
@@ -126,15 +139,14 @@ impl EvidenceFetch {
 async fn fetch_witness(
     connection: &Connection,
     witnesses: Arc<Witnesses>,
-    outcome: Digest,
+    WantedWitness { name, limit_bytes }: WantedWitness,
     prover: NodeId,
-    limit_bytes: u64,
     claim: &mut FileClaim,
 ) -> Result<(), WorkerFetchError> {
     let witness = witnesses
-        .spool(outcome, prover, limit_bytes)
+        .spool(name, prover, limit_bytes)
         .resume_if(connection, &mut |bytes| claim.extend(bytes))
         .await?;
-    let stored = task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
+    let stored = task::spawn_blocking(move || witnesses.put(name, prover, witness)).await;
     stored?.map_err(WorkerFetchError::WitnessNotStored)
 }

@@ -139,6 +139,8 @@ pub struct EvidenceFetched {
     pub index: u64,
     /// Identifies the outcome and its prover.
     pub order: AuditOrder,
+    /// `None` if no witness was requested.
+    pub witness_name: Option<Digest>,
     /// `Ok(true)` if the outcome had to be fetched, `Ok(false)` if it was already stored.
     pub result: Result<bool, WorkerFetchError>,
 }

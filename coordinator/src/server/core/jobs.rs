@@ -104,7 +104,7 @@ pub(super) struct JobRecord {
     pub(super) cards: JobCards,
     /// The attached file, if this leader has received it and so holds a reference to it.
     pub(super) held_file: Option<Digest>,
-    /// The outcome digest and prover of each fetched witness, by task index.
+    /// The name and prover of each fetched witness, by task index.
     pub(super) witnesses: BTreeMap<u64, Vec<(Digest, NodeId)>>,
     /// The entries of a small job up to its end, cached so that its result needs no disk read.
     pub(super) entries: Option<Vec<Entry>>,

@@ -119,8 +119,8 @@ impl Core {
         let is_gone = |job: &JobId| self.driver.machine().job(*job).is_none();
         for id in self.jobs.ids().filter(is_gone).take(count).collect::<Vec<_>>() {
             let Some(record) = self.jobs.remove(id) else { continue };
-            for (outcome, prover) in record.witnesses.into_values().flatten() {
-                self.stores.witnesses.remove(outcome, prover);
+            for (name, prover) in record.witnesses.into_values().flatten() {
+                self.stores.witnesses.remove(name, prover);
             }
             if self.state().job(id).is_none() {
                 self.retention.abandoned_task_counts.remove(&id);

@@ -18,7 +18,7 @@ use wire::{
 };
 
 use crate::{
-    roster::{Worker, WorkerRoster, takes_card_slot},
+    roster::{Worker, WorkerRoster},
     tally::{AuditTrial, Placement, Tally},
 };
 
@@ -130,8 +130,7 @@ fn least_used_formula(tally: &Tally) -> Option<Formula> {
 
 /// Returns whether `worker` has a free slot for a replica that is placed so.
 pub(crate) fn has_slot(tally: &Tally, worker: &Worker, placement: &Placement) -> bool {
-    let terms = tally.terms();
-    worker.has_slot(terms.weight, placement.audit.is_none() && takes_card_slot(terms, placement.engine))
+    worker.has_slot(tally.terms(), placement.audit.is_none().then_some(placement.engine))
 }
 
 /// Checks that `worker` may audit the outcome on trial. Of the worker's engines, chooses the one with the

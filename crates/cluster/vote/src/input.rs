@@ -128,6 +128,8 @@ pub struct TaskTerms {
     pub engines: &'static [Engine],
     /// Whether the task takes a slot of the CPU even under a lease for the GPU, whose work the CPU plans and checks.
     pub is_long_arithmetic: bool,
+    /// See [`Task::shares_card`].
+    pub shares_card: bool,
     /// A coarse estimate of the running time.
     pub weight: Weight,
     /// Whether the size of the task shows that it takes more than some seconds.
@@ -146,6 +148,7 @@ impl TaskTerms {
             formulas: &[Formula::Direct],
             engines: &[Engine::Cpu],
             is_long_arithmetic: false,
+            shares_card: false,
             weight: Weight::Light,
             is_long: false,
             audits: AuditMethod::Nothing,
@@ -178,6 +181,7 @@ impl TaskTerms {
             formulas: answers.formulas(task.formulas()),
             engines: task.engines(),
             is_long_arithmetic,
+            shares_card: task.shares_card(),
             weight: task.weight(),
             is_long: is_long_arithmetic && task.outcome_bytes_max() >= LONG_VALUE_BYTES,
             audits: task.audits(),
@@ -397,7 +401,8 @@ pub enum Output {
         audit: Option<AuditOrder>,
         /// Whether the worker must retain a witness for audits.
         witness: bool,
-        /// Whether the lease is for a GPU although the policy does not need one.
+        /// Whether the lease is for a GPU although the policy does not need one. For a lease of the CPU, whether a card may
+        /// compute its long powers.
         cpu_suffices: bool,
         /// Set if the worker gets a [`Ticket`] for this seat.
         ticket_seat: Option<u32>,

@@ -8,13 +8,14 @@
 //! | digits from sums of series | checks the whole computation modulo two random primes | [`Strength::ErrorBelow`] |
 //! | expressions, ranges | recomputes a random sample | [`Strength::Sampled`] |
 //! | scans | recomputes a random block, and points that the outcome names | [`Strength::Sampled`] |
+//! | scans and expressions with long tests of primality | evaluates them again, and checks a witness of each "composite" | [`Strength::ErrorBelow`] |
 //! | runs of a program whose job has a check program | runs the check program on each output | as strong as the check program |
 //! | other digits, hexadecimal digits, other programs | cannot be audited | |
 //!
 //! [`Formula::sums_series`] tells which formulas of a constant are sums of series. The worker that computes
 //! digits retains a *witness*: the intermediate big integers between the sums and the digits.
 //! `kinds/digits/audit/mod.rs` derives the relations that these integers must satisfy, and the probability
-//! that wrong digits pass.
+//! that wrong digits pass. `kinds/expressions/chains/check.rs` does the same for tests of primality.
 //!
 //! Every defect in an outcome or a witness is reported as [`AuditFinding::Failed`].
 
@@ -26,7 +27,7 @@ use crate::kinds::{self, AuditAbort, Challenge, EngineError};
 
 pub use digits::constants::{Witness, WitnessPart};
 
-pub use crate::kinds::{AuditFault, CpuSeriesSums, RangeSpots, SeriesSums, Spot, Strength};
+pub use crate::kinds::{AuditFault, ChainWitness, CpuSeriesSums, RangeSpots, SeriesSums, Spot, Strength};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AuditFinding {
@@ -71,7 +72,8 @@ pub fn spots(task: &Task, outcome: &Outcome) -> Result<Option<RangeSpots>, Audit
 }
 
 /// Audits the canonical bytes of an outcome with a challenge derived from `seed`. The seed must be drawn at
-/// random after the outcome and the witness were received. Runs on the caller's rayon pool.
+/// random after the outcome and the witness were received. Runs on the caller's rayon pool. A witness of tests of primality saves
+/// time only if `control` is fresh.
 ///
 /// # Errors
 /// [`AuditError`] if the audit is cancelled or cannot run on this machine. A wrong outcome or witness is not

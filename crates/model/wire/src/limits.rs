@@ -73,6 +73,8 @@ pub const BLOB_PART_BYTES: usize = 1024 * 1024;
 pub const WITNESS_BYTES_PER_DIGIT_MAX: u64 = 64;
 /// The size that a witness may have in addition to its per-digit allowance.
 pub const WITNESS_OVERHEAD_BYTES_MAX: u64 = 256 * 1024;
+/// The maximum size of the witness for the long tests of primality in one task. An auditor computes the tests that do not fit.
+pub const CHAIN_WITNESS_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// The maximum number of ballots under one signature.
 pub const BUNDLE_BALLOTS_MAX: u64 = 1 << 16;
 /// The maximum number of ballots, leases or replicas in one frame, chosen so that they fit regardless of
@@ -326,6 +328,8 @@ pub const EXACT_HELD_BITS_MAX: u64 = 4 * EXACT_BITS_MAX;
 pub const EVALUATION_HELD_BITS_MAX: u64 = 32 * EXACT_BITS_MAX;
 /// The work limit for one expression. A unit is about a nanosecond on one core of an ordinary machine.
 pub const WORK_UNITS_MAX: u64 = 2_000_000_000;
+/// The separate limit on the powers modulo long numbers, and the tests and proofs of primes, of one expression or value.
+pub const LONG_WORK_UNITS_MAX: u64 = 60_000_000_000;
 /// The work limit for checking an equation by residues when it exceeds the other limits.
 pub const RESIDUE_WORK_UNITS_MAX: u64 = 200_000_000;
 /// The work limit for one value of a range's variable.
@@ -418,6 +422,8 @@ pub const TICKET_BYTES_MAX: usize = 160;
 pub const CAPABILITIES_MAX: usize = 64;
 /// The maximum number of heavy tasks that a worker computes at once.
 pub const SLOTS_MAX: u32 = 64;
+/// The most tasks whose long powers one card computes together.
+pub const CARD_SHARING_TASKS_MAX: usize = 256;
 pub const TOKEN_CHARS_MAX: usize = 1024;
 /// The maximum total length of the addresses in a join token.
 pub const TOKEN_ADDRESS_BYTES_MAX: usize = 255;

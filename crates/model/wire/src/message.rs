@@ -298,7 +298,7 @@ pub struct Lease {
     #[serde(default, skip_serializing_if = "Not::not")]
     pub question: bool,
     /// Whether the policy also takes a ballot of the CPU for this lease of a GPU. A short range then does not wait for
-    /// a shader compiler.
+    /// a shader compiler. For a lease of the CPU, it says that a card may compute the task's long powers.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub cpu_suffices: bool,
     /// Set if the worker must repeat a comparison with the reference evaluator instead of computing the task. It is the
@@ -373,7 +373,8 @@ pub enum BlobName {
     Outcome(Digest),
     /// The certificate of one task, by job and task index.
     Certificate(JobId, u64),
-    /// A worker's witness for audits of an outcome, by the outcome's digest and the worker.
+    /// A worker's witness for audits of an outcome, by its name and the worker. The name is the outcome's digest, or the
+    /// task's if the witness is of tests of primality.
     Witness(Digest, NodeId),
     /// The last durable head of the coordinator's ledger ([`crate::head::SignedHead`]).
     Head,

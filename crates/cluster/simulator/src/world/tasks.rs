@@ -46,6 +46,7 @@ impl Tasks for SimulatedTasks {
             audits: self.audits,
             needs: Vec::new(),
             is_long_arithmetic: false,
+            shares_card: false,
         }
     }
 

@@ -30,7 +30,7 @@ use crate::{
     dispatch,
     input::{Submitter, TaskTerms, Tasks},
     rng::ScheduleRng,
-    roster::{Worker, takes_card_slot},
+    roster::Worker,
     tally::{Placement, Tally, TallyRules},
 };
 
@@ -323,7 +323,7 @@ impl Job {
         if self.is_light_question {
             terms.weight = Weight::Question;
         }
-        if !worker.has_slot(terms.weight, takes_card_slot(terms, Engine::Gpu)) {
+        if !worker.has_slot(terms, Some(Engine::Gpu)) {
             return None;
         }
         let terms = self.next_terms.take()?;

@@ -10,7 +10,7 @@ use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
     jobs::{Job, LeaseTimer, task_of},
-    roster::{Worker, takes_card_slot},
+    roster::Worker,
     schedule::{Assignment, Next},
     tally::{CountResult, Interruption, IssuedReplica, Lapse, Placement, Tally},
 };
@@ -89,7 +89,11 @@ impl Machine {
         let lease_ms = rules.lease_ms;
         let quorum = rules.acceptance.quorum;
         let witness = audit.is_none() && tally.wants_witness(formula);
-        let cpu_suffices = engine == Engine::Gpu && !tally.may_need_gpu();
+        let may_use_card_without_kernel = tally.terms().shares_card
+            && !tally.terms().engines.contains(&Engine::Gpu)
+            && audit.is_none()
+            && self.roster.get(&worker).is_some_and(|known| known.card_slots.exist());
+        let cpu_suffices = (engine == Engine::Gpu || may_use_card_without_kernel) && !tally.may_need_gpu();
         // A new leader abandons the questions, and addresses the tasks of a screening by itself.
         let outlasts_leader = tally.terms().weight == Weight::Heavy
             && tally.is_open()
@@ -116,8 +120,8 @@ impl Machine {
         let Some(tally) = self.jobs.tally(task_of(&replica)) else { return };
         self.roster.add_lease(worker, replica, tally.terms().weight);
         let computed = tally.replica(replica.number).filter(|issued| issued.audit.is_none());
-        if computed.is_some_and(|issued| takes_card_slot(tally.terms(), issued.engine)) {
-            self.roster.put_on_card(worker, replica);
+        if let Some(issued) = computed {
+            self.roster.put_on_card(worker, replica, tally.terms(), issued.engine);
         }
         if self.config.reviews_progress {
             self.jobs.plan_review(replica.job, self.now_ms);

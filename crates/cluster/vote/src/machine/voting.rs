@@ -118,6 +118,8 @@ impl Machine {
         let was_open = tally.is_open();
         let was_disputed = tally.was_disputed();
         let weight = tally.terms().weight;
+        let sharing_engine =
+            (tally.terms().shares_card && audit.is_none()).then(|| ballot.ballot().domain.engine);
         let late = (!was_open).then(|| ballot.counted(compute_us));
         let effect = tally.cast(ballot, outcome_held, compute_us);
         let is_new_answer = effect == CastEffect::Counted && audit.is_none();
@@ -126,6 +128,9 @@ impl Machine {
         }
         job.open_disputes += u64::from(was_open && tally.was_disputed() && !was_disputed);
         self.roster.note_pace(&worker, weight, compute_us);
+        if let Some(engine) = sharing_engine.filter(|_| effect != CastEffect::Repeated) {
+            self.roster.note_sharing_ballot(&worker, engine, compute_us);
+        }
 
         if let Some(late) = late {
             if effect != CastEffect::Repeated {

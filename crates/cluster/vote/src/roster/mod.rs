@@ -26,11 +26,10 @@ use wire::{
 };
 
 use crate::{
-    input::{Output, OutputQueue, Rejected, TaskKey},
+    input::{Output, OutputQueue, Rejected, TaskKey, TaskTerms},
     liveness::{FailureDetector, LivenessConfig},
     tally::MemoryLack,
 };
-pub(crate) use cards::takes_card_slot;
 pub(crate) use failures::FailureRecord;
 use units::NamedUnits;
 pub use worker::WorkerRecord;
@@ -426,10 +425,17 @@ impl WorkerRoster {
         }
     }
 
-    /// Notes that a lease may take the slot of a card.
-    pub(crate) fn put_on_card(&mut self, id: &NodeId, replica: ReplicaId) {
+    /// Gives a lease that computes a task on `engine` the slot of a card, if it may take one.
+    pub(crate) fn put_on_card(&mut self, id: &NodeId, replica: ReplicaId, terms: &TaskTerms, engine: Engine) {
         if let Some(worker) = self.workers.get_mut(id) {
-            worker.card_slots.leases.insert(replica);
+            worker.card_slots.add_lease(replica, terms, engine);
+        }
+    }
+
+    /// Notes that `engine` has computed a task that [shares a card](TaskTerms::shares_card).
+    pub(crate) fn note_sharing_ballot(&mut self, id: &NodeId, engine: Engine, compute_us: u64) {
+        if let Some(worker) = self.workers.get_mut(id) {
+            worker.card_slots.note_ballot(engine, compute_us);
         }
     }
 

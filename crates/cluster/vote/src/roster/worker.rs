@@ -13,8 +13,16 @@ use wire::{
     message::EngineIntroduction, status::Liveness,
 };
 
-use super::{cards::CardSlots, failures::FailureRecord, units::NamedUnits};
-use crate::{input::TaskKey, liveness::FailureDetector, tally::MemoryLack};
+use super::{
+    cards::{CardSlots, takes_card_slot, takes_shared_slot},
+    failures::FailureRecord,
+    units::NamedUnits,
+};
+use crate::{
+    input::{TaskKey, TaskTerms},
+    liveness::FailureDetector,
+    tally::MemoryLack,
+};
 
 /// The maximum number of light leases per slot. One heavy lease fills a slot.
 pub(crate) const LIGHT_PER_HEAVY: u32 = 64;
@@ -244,18 +252,27 @@ impl Worker {
 
     /// Returns whether some task of this weight may be leased to the worker now.
     pub(crate) fn has_capacity(&self, weight: Weight) -> bool {
-        self.has_slot(weight, weight == Weight::Heavy)
+        self.has_any_slot(weight, weight == Weight::Heavy)
     }
 
-    /// Returns whether a task may be leased to the worker now, given whether it may take the slot of a card.
-    pub(crate) fn has_slot(&self, weight: Weight, takes_card_slot: bool) -> bool {
-        (self.fits(weight) || takes_card_slot && self.card_slots.has_free()) && self.takes_leases()
+    fn has_any_slot(&self, weight: Weight, counts_cards: bool) -> bool {
+        let has_card_slot = || self.card_slots.has_free() || self.card_slots.has_free_shared();
+        (self.fits(weight) || counts_cards && has_card_slot()) && self.takes_leases()
+    }
+
+    /// Returns whether a task may be leased to the worker now. `engine` would compute it, and is `None` for an audit.
+    pub(crate) fn has_slot(&self, terms: &TaskTerms, engine: Option<Engine>) -> bool {
+        let fits_card = |engine| {
+            (takes_card_slot(terms, engine) && self.card_slots.has_free())
+                || (takes_shared_slot(terms, engine) && self.card_slots.has_free_shared())
+        };
+        (self.fits(terms.weight) || engine.is_some_and(fits_card)) && self.takes_leases()
     }
 
     /// Returns whether the worker may take a task from the queue for this weight. The queue of light tasks has the heavy
     /// ones too, and a free card can take one while light tasks fill the threads.
     pub(crate) fn serves_queue(&self, weight: Weight) -> bool {
-        self.has_slot(weight, weight != Weight::Question)
+        self.has_any_slot(weight, weight != Weight::Question)
     }
 
     pub(crate) fn has_heavy_lease(&self) -> bool {
@@ -326,6 +343,7 @@ impl Worker {
         let was_leased = self.leases.remove(replica);
         if was_leased {
             self.card_slots.leases.remove(replica);
+            self.card_slots.shared_leases.remove(replica);
             let count = self.count_of(weight);
             *count = count.saturating_sub(1);
         }

@@ -108,7 +108,7 @@ impl Tally {
         }
         match self.terms.audits {
             AuditMethod::Residues => &[Engine::Cpu, Engine::Gpu],
-            AuditMethod::SampledItems | AuditMethod::Nothing => &[Engine::Cpu],
+            AuditMethod::SampledItems | AuditMethod::Chains | AuditMethod::Nothing => &[Engine::Cpu],
         }
     }
 

@@ -3,16 +3,17 @@
 use job::{policy::Policy, task::Weight};
 use vote::{Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
-    ballot::ReplicaId,
-    domain::Engine,
+    ballot::{Ballot, ReplicaId},
+    domain::{Engine, FailureDomain},
     identity::{NodeId, SecretKey},
     ids::JobId,
+    limits::CARD_SHARING_TASKS_MAX,
     message::EngineIntroduction,
     topology::CoreTopology,
     unit::Unit,
 };
 
-use crate::cluster::task;
+use crate::cluster::{task, truth};
 
 /// Heavy tasks that differ in what a card can do for them.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,18 +21,25 @@ enum CardWork {
     Nothing,
     Products,
     Everything,
+    Powers,
+    PowersWithoutKernel,
 }
 
 impl Tasks for CardWork {
     fn count(&self) -> u64 {
-        20
+        2000
     }
 
     fn terms(&self, index: u64) -> TaskTerms {
         TaskTerms {
-            engines: if *self == Self::Nothing { &[Engine::Cpu] } else { &[Engine::Cpu, Engine::Gpu] },
+            engines: if matches!(self, Self::Nothing | Self::PowersWithoutKernel) {
+                &[Engine::Cpu]
+            } else {
+                &[Engine::Cpu, Engine::Gpu]
+            },
             weight: Weight::Heavy,
             is_long_arithmetic: *self == Self::Products,
+            shares_card: matches!(self, Self::Powers | Self::PowersWithoutKernel),
             ..TaskTerms::of(&task(index))
         }
     }
@@ -107,4 +115,51 @@ fn a_thread_that_becomes_free_beside_idle_cards_gets_the_next_task() {
     let mut machine = with_cards(2, 2);
     let [on_cpu] = submit(&mut machine, CardWork::Nothing)[..] else { panic!("the thread has one slot") };
     assert_eq!(jobs_after(&mut machine, on_cpu), [on_cpu.job]);
+}
+
+/// Casts so many ballots of `engine` for the oldest of the `held` leases, and adds the leases that follow.
+fn cast(machine: &mut Machine, held: &mut Vec<ReplicaId>, ballots: usize, engine: Engine, compute_us: u64) {
+    for _ in 0..ballots {
+        let replica = held.remove(0);
+        let domain = FailureDomain {
+            operator: "alice".into(),
+            engine,
+            formula: task(replica.index).formulas()[0],
+            device: engine.to_string().into(),
+            build: "test".into(),
+        };
+        let ballot = Ballot {
+            replica,
+            worker: worker(),
+            digest: truth(replica.index),
+            domain,
+            audit: None,
+            trace: None,
+        };
+        let ballot = ballot.sign(&SecretKey::from_seed(&[1; 32])).authenticate().expect("its own signature");
+        held.extend(leases_after(
+            machine,
+            Input::BallotCast { ballot, outcome_held: true, compute_us, unit: None },
+        ));
+    }
+}
+
+#[test]
+fn a_worker_holds_many_tasks_with_long_powers_only_while_its_card_computes_them() {
+    for (work, at_first) in
+        [(CardWork::Powers, 2), (CardWork::PowersWithoutKernel, 1), (CardWork::Everything, 2)]
+    {
+        let mut machine = with_cards(1, 1);
+        let policy = Policy { replicas: 1, quorum: 1, tolerate: 0, ..Policy::default() };
+        let mut held =
+            leases_after(&mut machine, Input::synthetic_job(JobId([1; 16]), policy, Box::new(work)));
+        assert_eq!(held.len(), at_first);
+        let at_most = at_first + if work == CardWork::Everything { 0 } else { CARD_SHARING_TASKS_MAX };
+        cast(&mut machine, &mut held, 100, Engine::Gpu, 5_000_000);
+        assert_eq!(held.len(), at_most);
+        cast(&mut machine, &mut held, 300, Engine::Cpu, 1000);
+        assert_eq!(held.len(), at_most);
+        cast(&mut machine, &mut held, 300, Engine::Cpu, 5_000_000);
+        assert_eq!(held.len(), at_first);
+    }
 }

@@ -3,6 +3,8 @@
 //! The input is a task and the formula named in its lease, and the output is the canonical outcome. A ballot
 //! records the engine and the device, so this module also reports the CPU's name.
 
+mod powers;
+
 use std::num::NonZeroUsize;
 
 use arithmetic::control::{Cancelled, Control};
@@ -15,6 +17,7 @@ use wire::formula::Formula;
 
 use crate::{audit::Witness, kinds};
 
+pub use self::powers::{has_long_powers, power_source};
 pub use crate::kinds::{
     EXPRESSION_BYTES, EngineError, resume_scan, run_reports, run_scan, with_scan_checkpoints,
 };
@@ -29,7 +32,12 @@ pub use evaluator::{
 /// # Errors
 /// [`EngineError`] if the task is cancelled or exceeds a limit of this machine.
 pub fn run_on_cpu(task: &Task, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
-    kinds::of(task).compute(formula, control)
+    kinds::of(task).compute(formula, control).map_err(|error| with_fault(error, control))
+}
+
+/// An evaluation can end only by cancellation, and leaves a fault of the hardware with its `control`.
+fn with_fault(error: EngineError, control: &Control) -> EngineError {
+    control.fault().map_or(error, EngineError::Hardware)
 }
 
 /// Repeats a comparison of the fast pass with the reference evaluator, on the CPU. Returns `None` if they agree there,
@@ -55,7 +63,7 @@ pub fn run_on_cpu_with_witness(
     formula: Formula,
     control: &Control,
 ) -> Result<(Outcome, Option<Witness>), EngineError> {
-    kinds::of(task).compute_with_witness(formula, control)
+    kinds::of(task).compute_with_witness(formula, control).map_err(|error| with_fault(error, control))
 }
 
 /// An upper bound on the memory that a task needs on `threads` threads, including its outcome and witness.

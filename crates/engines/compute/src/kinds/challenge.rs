@@ -46,7 +46,7 @@ impl Challenge<'_> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strength {
     /// For any wrong outcome and any witness, the probability of passing is at most `2^log2`, over the choice
-    /// of the random primes.
+    /// of the challenge.
     ErrorBelow { log2: i64 },
     /// `checked` out of `members` items were recomputed.
     Sampled { checked: u64, members: u128 },

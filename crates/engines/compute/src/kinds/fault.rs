@@ -17,6 +17,9 @@ pub enum AuditFault {
     /// A field of the witness is missing, malformed or out of bounds.
     #[error("the witness is malformed or out of bounds at its `{name}`")]
     Witness { name: &'static str },
+    /// The residues that should prove a number composite are not those of its test.
+    #[error("the witness has forged residues for the test of a number of {bits} bits")]
+    Chain { bits: u32 },
     /// The output of a program run is wrong.
     #[error("run {number} {reason}")]
     Run {

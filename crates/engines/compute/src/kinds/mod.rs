@@ -23,7 +23,7 @@ use traits::ComputeKind;
 pub(crate) use challenge::{AuditAbort, Challenge};
 pub use challenge::{CpuSeriesSums, SeriesSums, Strength};
 pub(crate) use expressions::repeated;
-pub use expressions::{EXPRESSION_BYTES, resume_scan, run_scan, with_scan_checkpoints};
+pub use expressions::{ChainWitness, EXPRESSION_BYTES, resume_scan, run_scan, with_scan_checkpoints};
 pub use fault::AuditFault;
 pub use programs::run_reports;
 pub use spot::{RangeSpots, Spot};

@@ -1,6 +1,6 @@
 //! Derives the random numbers of an audit from its seed, which was drawn after the outcome was fixed.
 
-use wire::digest::{Domain, Hasher};
+use wire::digest::{Digest, Domain, Hasher};
 
 pub(super) struct ChallengeRng {
     hasher: Hasher,
@@ -13,6 +13,13 @@ impl ChallengeRng {
         hasher.update(b"members of an audit");
         hasher.update(seed);
         Self { hasher, counter: 0 }
+    }
+
+    /// Returns the numbers for one named part of an audit. They are independent of those for any other part.
+    pub(super) fn of_part(seed: &[u8; 32], name: &Digest) -> Self {
+        let mut rng = Self::new(seed);
+        rng.hasher.update(&name.0);
+        rng
     }
 
     /// Removes a random item and returns it. The order of the others changes.

@@ -2,7 +2,10 @@
 
 use std::{error::Error, num::NonZeroUsize};
 
-use arithmetic::control::{Cancelled, Control, HardwareFault};
+use arithmetic::{
+    control::{Cancelled, Control, HardwareFault},
+    modular::card::DryRun,
+};
 use digits::constants::Witness;
 use job::{
     comparison::{ComparedPlace, Difference},
@@ -80,6 +83,21 @@ pub(crate) trait ComputeKind {
     /// See [`is_beyond_cards`](crate::engine::is_beyond_cards).
     fn is_beyond_cards(&self, _control: &Control) -> bool {
         false
+    }
+
+    /// See [`has_long_powers`](crate::engine::has_long_powers).
+    fn has_long_powers(&self, _control: &Control) -> bool {
+        false
+    }
+
+    /// Returns the number of positions that [`ComputeKind::dry_run`] takes.
+    fn foreseeable_positions(&self) -> u128 {
+        0
+    }
+
+    /// See [`PowerSource::dry_run`](arithmetic::modular::card::PowerSource::dry_run).
+    fn dry_run(&self, _first: u128, _with_witness: bool, _run: &DryRun, _control: &Control) -> u128 {
+        0
     }
 
     /// See [`uses_scan_cache`](crate::engine::uses_scan_cache).

@@ -1,6 +1,7 @@
 //! Tests whole tasks and their audits.
 
 mod audit_bounds;
+mod audit_chains;
 mod audit_faults;
 mod audit_samples;
 mod audits;

@@ -130,6 +130,7 @@ impl EntryVerifier {
             audits: 0,
             audits_min: None,
             audit_error_log2: None,
+            evaluated_by_audits: 0,
             corrections: 0,
             outcomes: 0,
             outcomes_elsewhere: 0,
@@ -371,6 +372,7 @@ impl EntryVerifier {
         if let Some(rule) = acceptance_rule.audit {
             let passed = AuditTally::new(rule, ballots(), audits()).passes(&accepted);
             self.findings.audits_min = Some(least(self.findings.audits_min, passed));
+            self.findings.evaluated_by_audits += u64::from(task.is_evaluated_by_audits());
         } else {
             self.findings.alone += u64::from(decided.ballots.len() == 1);
         }

@@ -80,6 +80,8 @@ pub struct Findings {
     /// For audited digits, log2 of an upper bound on the probability that wrong digits pass one audit by an
     /// honest worker.
     pub audit_error_log2: Option<i32>,
+    /// The number of accepted tasks that their auditors evaluated again whole, with a witness of the long tests of primality.
+    pub evaluated_by_audits: u64,
     /// The number of acknowledged corrections.
     pub corrections: u64,
     /// The number of outcomes in the certificate. Each was checked against the accepted digest.

@@ -53,6 +53,8 @@ const LISTS: &[&str] = &[
     "for n in 1 .. 9 : n * lemniscate > golden-ratio - golden_ratio \n count ( n in 1 .. 9 : n > euler-gamma ) > sqrt2 \n sum ( k in 1 .. 10 ^ 5 : sqrt2 )",
     "find n in 1 ..= 300 : is_prime ( 3 * 2 ^ n + 1 ) \n find n in 1 ..= 127 : is_prime ( n ! + 1 ) \n for n in 1 ..= 16385 : 2 ^ n != 0 \n for n in 1 ..= 16384 : fib ( n ) != 0 \n for n in 1 .. 999 : zeta ( n ) > 1",
     "for n in 1 .. 999 : is_prime ( n ^ 20 + 2 ^ 80 + ( - 1 ) ^ n ) \n for n in 1 .. 999 : is_prime ( n ^ 21 ) \n for n in 1 .. 999 : powmod ( n , 2 ^ 2 ^ 3 , 9 ) != 7 \n for n in 1 .. 999 : sigma ( 1000000000000000000000000 + n ) > 0",
+    "for n in 1 .. 9 : is_prime ( 2 ^ 1024 + 10 ^ 128 + n ^ 64 + 99 ! + fib ( 99 ) ) \n for n in 1 .. 9 : is_prime ( 2 ^ 1025 + n ) \n for n in 1 .. 9 : next_prime ( 10 ^ 129 + n ) > 0 \n for n in 1 .. 9 : is_prime ( n ^ 65 )",
+    "for n in 1 .. 9 : is_prime ( 100 ! + n ) \n for n in 1 .. 9 : powmod ( n , 2 , fib ( 100 ) ) > 0 \n for n in 1 ..= 1 : is_prime ( 2 ^ n ) \n for n in 1 .. 999 : omega ( 3 * 2 ^ n + 1 ) > 0",
     "let m ( p ) = 2 ^ p - 1 \n find p in 1 .. 999 : is_prime ( m ( p ) ) \n for n in 1 .. 999 : is_prime ( ( n ) ) or n ! > 0 \n for n in 1 .. 999 : is_prime ( ( n ) + n ! )",
     "count ( a in 1 ..= 10 ^ 5 , b in 1 ..= a : a > b ) > e \n product ( k in 1 ..= 10 ^ 9 : 1 ) \n for n in 1 ..= 2 ^ 30 if is_prime ( n ) : n > 0 \n for n in 0 ..= 2 ^ 30 if is_prime ( n ) : n > 0",
     "let golden = 9 \n let ratio = 2 \n let sqrt2 = 3 \n sum ( lemniscate in 1 .. 10 ^ 5 : lemniscate * sqrt2 + golden-ratio )",

@@ -4,7 +4,7 @@
 use std::{fmt::Write as _, time::Duration};
 
 use client::{headline::conclusion_text, report::listed, summary, unproven::unproven_claims};
-use job::policy::Mode;
+use job::{policy::Mode, task::CHAIN_AUDIT_ERROR_LOG2};
 use record::certificate::{Cosigners, Findings, WorkerFindings};
 use serde::Serialize;
 use serde_json::json;
@@ -273,6 +273,22 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
     sentences
 }
 
+const SAMPLED_AUDITS: &str = "each audit recomputed some members and proves nothing about the others";
+
+/// Describes the audits of a job in which the auditors evaluated `whole` of the `accepted` tasks again.
+fn whole_audits(whole: u64, accepted: u64) -> String {
+    let sampled = accepted - whole;
+    let which = if sampled == 0 { "every task".to_owned() } else { tasks(whole) };
+    let mut text = format!(
+        "; the auditors evaluated {which} again, and took only \"composite\" from a witness: a prime passes an honest auditor \
+         as composite with a probability of at most 2^{CHAIN_AUDIT_ERROR_LOG2}, as docs/concepts/audits.md explains"
+    );
+    if sampled > 0 {
+        let _ = write!(text, "; in {}, {SAMPLED_AUDITS}", counted(sampled, "other task"));
+    }
+    text
+}
+
 /// Describes what the audits show. Returns `None` if there were no audits.
 fn audits(found: &Findings) -> Option<String> {
     let passed = found.audits_min?;
@@ -281,7 +297,8 @@ fn audits(found: &Findings) -> Option<String> {
         Some(log2) => format!(
             "; wrong digits pass one by an honest auditor with a probability below 2^{log2}, as docs/concepts/audits.md explains"
         ),
-        None => "; each audit recomputed some members and proves nothing about the others".to_owned(),
+        None if found.evaluated_by_audits > 0 => whole_audits(found.evaluated_by_audits, found.accepted),
+        None => format!("; {SAMPLED_AUDITS}"),
     };
     Some(format!(
         "each accepted value passed at least {count}: tests with random challenges \

@@ -169,7 +169,7 @@ impl CardWork {
             IdleCardCause::Absent => return None,
             // Beside a card that has voted, only a card that could have is worth a word.
             cause if cause >= IdleCardCause::NoKernel && self.ballots > 0 => return None,
-            _ if !job.plan.has_kernel() => IdleCardCause::NoKernel,
+            _ if !job.plan.may_use_card() => IdleCardCause::NoKernel,
             _ if self.ballots == 0 && job.plan.tried_obstacle().is_some() => IdleCardCause::NoKernel,
             cause => cause,
         };

@@ -20,7 +20,7 @@ use super::{
     card_work::CardWork,
     cards::CardSums,
     tasks::FinishedTask,
-    worth::{FormulaCaveats, Independence},
+    worth::{AuditedTasks, FormulaCaveats, Independence},
 };
 
 /// The totals of all audits.
@@ -40,6 +40,7 @@ pub(super) struct ReportSums {
     corrections: u64,
     compute_us: u64,
     audits: AuditSums,
+    audited: AuditedTasks,
     cards: CardSums,
     card_work: CardWork,
     independence: Independence,
@@ -86,6 +87,12 @@ impl ReportSums {
         }
         let Some(accepted) = task.accepted() else { return };
         self.accepted += 1;
+        if task.audits.iter().any(|(cast, _)| cast.ballot.ballot.digest == accepted) {
+            let is_whole =
+                job.plan.task(task.decided.index).is_some_and(|task| task.is_evaluated_by_audits());
+            self.audited.whole += u64::from(is_whole);
+            self.audited.others += u64::from(!is_whole);
+        }
         let ballots = task.ballots.values().chain(&task.audits).map(|(cast, _)| &cast.ballot.ballot);
         let winners: Vec<_> = ballots.filter(|ballot| ballot.digest == accepted).collect();
         // A worker that has both computed and audited counts once, with its computation.
@@ -175,7 +182,7 @@ impl ReportSums {
         let worth = if self.accepted > 0 && job.plan.is_screening() {
             "Each worker signed its own report, and nobody computed it again.".to_owned()
         } else {
-            let mut sentences = vec![self.independence.describe(self.accepted, self.audits.passes > 0)];
+            let mut sentences = vec![self.independence.describe(self.accepted, self.audited)];
             sentences.extend(self.caveats.sentences);
             sentences.join(" ") + &self.cards.describe(self.accepted)
         };

@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use job::plan::Plan;
+use job::{plan::Plan, task::CHAIN_AUDIT_ERROR_LOG2};
 use wire::{
     domain::{Axis, FailureDomain},
     formula::Formula,
     identity::NodeId,
+    thousands::counted,
 };
 
 const AXIS_NOUNS: [(Axis, &str); 4] = [
@@ -36,7 +37,7 @@ impl Independence {
         }
     }
 
-    pub(super) fn describe(&self, accepted: u64, is_audited: bool) -> String {
+    pub(super) fn describe(&self, accepted: u64, audited: AuditedTasks) -> String {
         let agreement = match (self.workers, accepted) {
             (None, _) => return "No value was accepted.".to_owned(),
             (Some(0 | 1), _) => return "One worker answered, and nobody checked it.".to_owned(),
@@ -48,9 +49,7 @@ impl Independence {
             Some(different) => format!("{agreement}, with {at_least}{different} among them."),
             None => format!("{agreement}."),
         }];
-        if is_audited {
-            sentences.push("Some tested an answer at random places instead of computing it.".to_owned());
-        }
+        sentences.extend(audited.describe());
         if let Some(same) = listed(self.same()) {
             sentences.push(format!("Same {same}, so a shared fault would go unnoticed."));
         }
@@ -75,6 +74,35 @@ impl Independence {
 
     fn is_same(&self, axis: Axis) -> bool {
         self.distinct[&axis] <= 1
+    }
+}
+
+/// Counts the accepted tasks that have passed audits.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct AuditedTasks {
+    /// Their auditors evaluated them again, with a witness of the long tests of primality.
+    pub(super) whole: u64,
+    pub(super) others: u64,
+}
+
+impl AuditedTasks {
+    fn describe(self) -> Option<String> {
+        let proven = |tasks: &str| {
+            format!(
+                "Auditors evaluated {tasks} again, and took only \"composite\" from a witness: a prime passes an auditor as \
+                 composite with a probability of at most 2^{CHAIN_AUDIT_ERROR_LOG2}."
+            )
+        };
+        match (self.whole, self.others) {
+            (0, 0) => None,
+            (0, _) => Some("Some tested an answer at random places instead of computing it.".to_owned()),
+            (_, 0) => Some(proven("every task")),
+            (whole, others) => Some(format!(
+                "{} They computed only a sample of {}.",
+                proven(&counted(whole, "task")),
+                counted(others, "other task")
+            )),
+        }
     }
 }
 
@@ -128,7 +156,16 @@ mod tests {
             let workers = (0..).map(|seed| SecretKey::from_seed(&[seed; 32]).node_id());
             independence.add(&workers.zip(&domains).collect());
         }
-        independence.describe(tasks.len() as u64, is_audited)
+        independence.describe(tasks.len() as u64, AuditedTasks { whole: 0, others: is_audited.into() })
+    }
+
+    #[test]
+    fn a_report_names_the_tasks_that_were_only_sampled() {
+        let describe = |whole, others| AuditedTasks { whole, others }.describe().expect("there are audits");
+        assert!(describe(5, 0).starts_with("Auditors evaluated every task again"));
+        assert!(describe(5, 0).ends_with("at most 2^-36."));
+        assert!(describe(5, 2).starts_with("Auditors evaluated 5 tasks again"));
+        assert!(describe(5, 2).ends_with("They computed only a sample of 2 other tasks."));
     }
 
     fn domain(winner: &str) -> FailureDomain {

@@ -1,31 +1,33 @@
 //! Computes and audits a batch of expressions. The audit recomputes 8 random expressions, including their
-//! checksums, or all of them if the batch has at most 8.
+//! checksums, or all of them if the batch has at most 8. It also evaluates every line with a long test of primality, with a
+//! witness of its [`chains`].
+
+use std::num::NonZeroUsize;
 
 use arithmetic::{
     control::{Cancelled, Control},
+    modular::card::DryRun,
     parallel::note_helpers,
 };
+use digits::constants::Witness;
 use evaluator::{
     answer::{AnswerRules, IntegerAnswers, answer_knowing},
     choices::Choices,
     comparison::{Allowance, compare_line, compare_lines},
 };
 use job::{
-    expressions::{Answer, Batch, ComparedPlace, Difference},
+    expressions::{Answer, Batch, ComparedPlace, Difference, SAMPLED_LINES, names_powers},
     outcome::Outcome,
 };
 use rayon::prelude::*;
-use wire::formula::Formula;
+use wire::{formula::Formula, limits::CHAIN_WITNESS_BYTES_MAX};
 
-use super::difference::repeated;
+use super::{chains, difference::repeated};
 use crate::kinds::{
     AuditAbort, AuditFault, Challenge, Strength,
     rng::ChallengeRng,
     traits::{ComputeKind, EngineError},
 };
-
-/// The number of expressions that an audit recomputes.
-const SAMPLE_SIZE: u64 = 8;
 
 impl ComputeKind for Batch {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
@@ -34,6 +36,27 @@ impl ComputeKind for Batch {
             None => Ok(Outcome::Answers(answers)),
             Some(difference) => Err(repeated(self, difference, control)),
         }
+    }
+
+    fn compute_with_witness(
+        &self,
+        formula: Formula,
+        control: &Control,
+    ) -> Result<(Outcome, Option<Witness>), EngineError> {
+        let compute = || self.compute(formula, control);
+        if self.has_chains() { chains::keep_witness(control, compute) } else { Ok((compute()?, None)) }
+    }
+
+    fn memory_bytes(&self, _formula: Formula, with_witness: bool, _threads: NonZeroUsize) -> u64 {
+        if with_witness && self.has_chains() { chains::KEEPER_MEMORY_BYTES } else { 0 }
+    }
+
+    fn audit_memory_bytes(&self, _formula: Formula) -> u64 {
+        if self.has_chains() { chains::AUDIT_MEMORY_BYTES } else { 0 }
+    }
+
+    fn witness_bytes_max(&self, _formula: Formula) -> u64 {
+        if self.has_chains() { CHAIN_WITNESS_BYTES_MAX } else { 0 }
     }
 
     fn compare_at(&self, place: &ComparedPlace, control: &Control) -> Result<Option<Difference>, Cancelled> {
@@ -46,6 +69,31 @@ impl ComputeKind for Batch {
         let difference = compare_line(self, index, &answer, control);
         // A cancelled reference has found nothing.
         control.check().map(|()| difference)
+    }
+
+    fn has_long_powers(&self, _control: &Control) -> bool {
+        self.has_long_tests()
+    }
+
+    /// A single line has nothing to share a batch with.
+    fn foreseeable_positions(&self) -> u128 {
+        if self.expressions.len() > 1 { self.expressions.len() as u128 } else { 0 }
+    }
+
+    fn dry_run(&self, first: u128, with_witness: bool, run: &DryRun, _control: &Control) -> u128 {
+        chains::foresee(with_witness && self.has_chains(), run, || {
+            let mut end = first;
+            for text in self.expressions.iter().skip(usize::try_from(first).unwrap_or(usize::MAX)) {
+                if names_powers(text, self.answers) {
+                    drop(answer_knowing(text, rules(self), &self.known, run.control()));
+                }
+                end += 1;
+                if run.is_full() {
+                    break;
+                }
+            }
+            end
+        })
     }
 
     fn is_auditable(&self, _formula: Formula) -> bool {
@@ -61,29 +109,50 @@ impl ComputeKind for Batch {
         if members != claimed {
             return Err(AuditFault::Count { answers: claimed, expressions: members }.into());
         }
-        let mut rng = ChallengeRng::new(challenge.seed);
-        let mut chosen: Vec<u64> = if members <= SAMPLE_SIZE {
-            (0..members).collect()
-        } else {
-            let draws = (0..SAMPLE_SIZE).map(|_| rng.below(members.into()));
-            draws.filter_map(|number| u64::try_from(number).ok()).collect()
-        };
+        let lines = self.audited_lines();
+        let is_whole = lines.are_audited_whole();
+        let mut chosen = if is_whole { lines.others } else { sample(lines.others, challenge.seed) };
+        chosen.extend(&lines.long);
         chosen.sort_unstable();
-        chosen.dedup();
-        let mut sampled = chosen.iter().copied().peekable();
-        for ((text, answer), number) in self.expressions.iter().zip(&answers).zip(0..) {
-            if sampled.next_if_eq(&number).is_none() {
-                continue;
-            }
-            let computed = answer_knowing(text, rules(self), &self.known, challenge.control)?;
-            if computed != *answer {
-                let claimed = answer.to_string();
-                let computed = computed.to_string();
-                return Err(AuditFault::Answer { number: number + 1, claimed, computed }.into());
-            }
-        }
-        Ok(Strength::Sampled { checked: chosen.len() as u64, members: members.into() })
+        let compare = || compare_answers(self, &answers, &chosen, challenge.control);
+        if lines.long.is_empty() { compare() } else { chains::with_witness(challenge, compare) }?;
+        let sampled = Strength::Sampled { checked: chosen.len() as u64, members: members.into() };
+        Ok(if is_whole { chains::WHOLE_STRENGTH } else { sampled })
     }
+}
+
+/// Draws the lines to recompute. A line that is drawn twice is returned once.
+fn sample(lines: Vec<usize>, seed: &[u8; 32]) -> Vec<usize> {
+    if lines.len() <= SAMPLED_LINES {
+        return lines;
+    }
+    let mut rng = ChallengeRng::new(seed);
+    let draws = (0..SAMPLED_LINES).filter_map(|_| usize::try_from(rng.below(lines.len() as u128)).ok());
+    let mut chosen: Vec<usize> = draws.map(|draw| lines[draw]).collect();
+    chosen.sort_unstable();
+    chosen.dedup();
+    chosen
+}
+
+/// Recomputes the answers with the ascending indices `chosen`.
+fn compare_answers(
+    batch: &Batch,
+    answers: &[Answer],
+    chosen: &[usize],
+    control: &Control,
+) -> Result<(), AuditAbort> {
+    control.expect_steps(chosen.len() as u128);
+    for (index, (text, answer)) in batch.expressions.iter().zip(answers).enumerate() {
+        let Ok(done) = chosen.binary_search(&index) else { continue };
+        control.set_permille(u16::try_from(1000 * done / chosen.len()).unwrap_or(1000));
+        let computed = answer_knowing(text, rules(batch), &batch.known, control)?;
+        if computed != *answer {
+            let claimed = answer.to_string();
+            let computed = computed.to_string();
+            return Err(AuditFault::Answer { number: index as u64 + 1, claimed, computed }.into());
+        }
+    }
+    Ok(())
 }
 
 fn rules(batch: &Batch) -> AnswerRules {
@@ -115,6 +184,7 @@ fn answers(batch: &Batch, control: &Control) -> Result<BatchAnswers, Cancelled> 
         let answers = fast_answers.into_iter().map_while(std::convert::identity).collect();
         return Ok(BatchAnswers { answers, slow: Vec::new() });
     }
+    control.expect_steps(remaining.len() as u128);
     let slow_answers: Result<Vec<Answer>, Cancelled> = remaining
         .into_par_iter()
         .inspect(note_helpers())

@@ -1,13 +1,16 @@
 //! Computes and audits tasks that evaluate expressions, in batches or over ranges. [`evaluator::answer`]
-//! evaluates them, and an audit recomputes a sample.
+//! evaluates them, and an audit recomputes a sample. A task with long tests of primality is audited whole, with the
+//! witness of `chains`.
 
 mod batch;
+mod chains;
 mod difference;
 mod range;
 mod scan;
 mod scan_checkpoint;
 mod scan_claim;
 
+pub use chains::ChainWitness;
 pub(crate) use difference::repeated;
 pub use scan::{resume_scan, run_scan, with_scan_checkpoints};
 

@@ -2,21 +2,29 @@
 //!
 //! The audit checks the outcome's shape, and recomputes one random block and the point at which the scan ends. If a
 //! position is a single point, it also recomputes up to 32 random listed hits, and a tiny task completely.
+//!
+//! A task of a statement with long tests of primality is instead evaluated whole, with a witness of its [`chains`].
 
-use std::sync::Arc;
+use std::{num::NonZeroUsize, sync::Arc};
 
-use arithmetic::control::{Cancelled, Control};
+use arithmetic::{
+    control::{Cancelled, Control},
+    modular::card::DryRun,
+};
+use digits::constants::Witness;
 use evaluator::scan::{
-    Accelerator, CpuOnly, ScanError, ScanProgress, compare_around, compare_at, is_beyond_cards, scan_task,
+    Accelerator, CpuOnly, ScanError, ScanProgress, compare_around, compare_at, dry_run, has_long_powers,
+    is_beyond_cards, scan_task,
 };
 use expression::{Goal, Scan};
 use job::{
     expressions::{BlockEnd, ComparedPlace, Difference, ScanTask, ScannedBlocks, ShapeFault},
     outcome::Outcome,
 };
-use wire::{domain::Engine, formula::Formula};
+use wire::{domain::Engine, formula::Formula, limits::CHAIN_WITNESS_BYTES_MAX};
 
 use super::{
+    chains,
     difference::repeated,
     scan_checkpoint::ScanCheckpoints,
     scan_claim::{ClaimedBlock, claimed_blocks},
@@ -76,7 +84,9 @@ pub fn with_scan_checkpoints<T, E>(
 ) -> Result<T, E> {
     let mut checkpoints = control.checkpoints().map(|store| ScanCheckpoints::new(store, task, engine));
     let resumed = checkpoints.as_ref().map(ScanCheckpoints::load).unwrap_or_default();
+    control.reach_position(resumed.positions);
     let mut save = |progress: &ScanProgress| {
+        control.reach_position(progress.positions);
         if let Some(checkpoints) = &mut checkpoints {
             checkpoints.save_if_due(progress);
         }
@@ -101,6 +111,27 @@ impl ComputeKind for ScanTask {
         }
     }
 
+    fn compute_with_witness(
+        &self,
+        formula: Formula,
+        control: &Control,
+    ) -> Result<(Outcome, Option<Witness>), EngineError> {
+        let compute = || self.compute(formula, control);
+        if self.is_audited_whole() { chains::keep_witness(control, compute) } else { Ok((compute()?, None)) }
+    }
+
+    fn memory_bytes(&self, _formula: Formula, with_witness: bool, _threads: NonZeroUsize) -> u64 {
+        if with_witness && self.is_audited_whole() { chains::KEEPER_MEMORY_BYTES } else { 0 }
+    }
+
+    fn audit_memory_bytes(&self, _formula: Formula) -> u64 {
+        if self.is_audited_whole() { chains::AUDIT_MEMORY_BYTES } else { 0 }
+    }
+
+    fn witness_bytes_max(&self, _formula: Formula) -> u64 {
+        if self.is_audited_whole() { CHAIN_WITNESS_BYTES_MAX } else { 0 }
+    }
+
     fn compare_at(&self, place: &ComparedPlace, control: &Control) -> Result<Option<Difference>, Cancelled> {
         compare_at(self, place, control)
     }
@@ -115,6 +146,18 @@ impl ComputeKind for ScanTask {
 
     fn is_beyond_cards(&self, control: &Control) -> bool {
         is_beyond_cards(self, control)
+    }
+
+    fn has_long_powers(&self, control: &Control) -> bool {
+        has_long_powers(self, control)
+    }
+
+    fn foreseeable_positions(&self) -> u128 {
+        self.last.saturating_sub(self.first).saturating_add(1)
+    }
+
+    fn dry_run(&self, first: u128, with_witness: bool, run: &DryRun, control: &Control) -> u128 {
+        chains::foresee(with_witness && self.is_audited_whole(), run, || dry_run(self, first, run, control))
     }
 
     fn uses_scan_cache(&self) -> bool {
@@ -133,9 +176,13 @@ impl ComputeKind for ScanTask {
             return Err(AuditAbort::Impossible(ShapeFault::Unplanned.to_string()));
         };
         let blocks = claimed_blocks(self, &outcome)?;
+        if self.is_audited_whole() {
+            chains::with_witness(challenge, || audit_all(&blocks, challenge.control))?;
+            return Ok(chains::WHOLE_STRENGTH);
+        }
         let members = self.last - self.first + 1;
         let checked = if has_single_points(scan) && members <= TINY_TASK_POINTS_MAX {
-            blocks.iter().try_for_each(|block| passed(block.check(challenge.control)))?;
+            audit_all(&blocks, challenge.control)?;
             members
         } else {
             audit_sample(scan, &blocks, challenge)?
@@ -182,6 +229,18 @@ impl ComputeKind for ScanTask {
 /// Returns whether each position of the scan is at most one point, which can be computed by itself.
 fn has_single_points(scan: &Scan) -> bool {
     scan.box_sides.len() == scan.header.variables.len() && scan.carried_count() == 0
+}
+
+/// Recomputes every block.
+fn audit_all(blocks: &[ClaimedBlock], control: &Control) -> Result<(), AuditAbort> {
+    let permille = |done: usize| u16::try_from(1000 * done / blocks.len()).unwrap_or(1000);
+    for (index, block) in blocks.iter().enumerate() {
+        passed(control.within(permille(index)..permille(index + 1), || {
+            control.expect_steps(block.length());
+            block.check(control)
+        }))?;
+    }
+    Ok(())
 }
 
 /// Recomputes a random block, and points that the other blocks name. Returns the number of positions recomputed.
