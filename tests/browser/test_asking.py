@@ -113,7 +113,7 @@ class Answers(AskingTest):
         browser = self.browser
         self.assertEqual(self.ask("pi != 4*atan(1)"), "? undecided")
         self.assertNotIn("agrees", browser.text("#answer"))
-        self.assertEqual(self.ask("is_prime(10^150 + 67)"), "≈ probably prime")
+        self.assertEqual(self.ask("is_prime(2^4096 + 1761)"), "≈ probably prime")
         self.assertEqual(self.texts("#earlier .outcome b.unsure"), ["? undecided"])
 
         for name, statement in (("unequal", "pi != 4*atan(1)"), ("equal", "pi == 4*atan(1)")):

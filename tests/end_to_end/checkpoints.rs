@@ -73,6 +73,23 @@ fn a_worker_killed_during_a_computation_resumes_from_its_checkpoint() {
 }
 
 #[test]
+fn a_worker_killed_during_a_test_of_a_long_prime_resumes_from_its_checkpoint() {
+    let mut cluster = Cluster::start();
+    let mut worker = cluster.worker(&ADA);
+    let text = "name = \"proth\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"is_prime(3*2^34350 + 1)\"]\n\
+                [policy]\ntolerate = 0\nlease = \"1m\"\n";
+    let job = cluster.job_file("proth", text);
+    let submitted = cluster.submit(&job);
+    worker.wait_for("kept a checkpoint");
+    worker.kill();
+    let mut worker = cluster.worker(&ADA);
+    worker.wait_for("resumed from a checkpoint");
+    let (code, printed) = submitted.wait();
+    assert_eq!(code, Some(0), "{printed}");
+    assert_eq!(cluster.results().value, "true\tis_prime(3*2^34350 + 1)\n");
+}
+
+#[test]
 fn a_worker_does_not_resume_from_the_checkpoints_of_another() {
     let (mut cluster, submitted) = killed_in_the_middle();
     let [from, to] = ["ada", "bea"].map(|name| cluster.worker_dir(name));

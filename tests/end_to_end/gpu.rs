@@ -135,7 +135,7 @@ fn decimals_are_computed_on_the_card_and_stay_correct_on_a_faulty_gpu() {
         assert_eq!(ballot["card_percent"].as_u64() >= Some(99), engine == "gpu", "{ballot}");
     }
     let messages = broken.wait_for("leaves service");
-    assert!(messages.contains("two results failed their check modulo a prime"), "{messages}");
+    assert!(messages.contains("two results failed their check"), "{messages}");
     // The worker joins again, and names the card.
     assert!(broken.wait_for("a unit is in quarantine").contains("gpu 0"));
 }

@@ -89,8 +89,29 @@ fn the_conjectures_over_ranges_end_with_ballots_of_both_engines() {
     assert!(answers.starts_with(&read(&root.join("tests/expected/range-conjectures.txt"))), "{answers}");
     let verdicts = results.report["verdicts"].as_array().expect("a list");
     let both = verdicts.iter().filter(|verdict| engines(verdict).len() == 2).count();
-    // Four claims run only on CPUs, because `factorial`, `fib` and `binomial` have no kernel.
-    assert_eq!(both, verdicts.len() - 4, "{verdicts:?}");
+    // Four claims run only on CPUs, because `factorial`, `fib` and `binomial` have no kernel. Neither has the task
+    // that measures the claims of Fermat and Regius.
+    assert_eq!(both, verdicts.len() - 5, "{verdicts:?}");
+}
+
+#[test]
+fn long_powers_of_several_tasks_end_with_ballots_of_both_engines() {
+    if no_adapter() {
+        return;
+    }
+    let mut cluster = Cluster::start();
+    let _gpu = gpu_worker(&mut cluster, "ada", None);
+    let _cpu = cluster.honest_workers(&["bea"]);
+    let text = "name = \"fermat\"\nkind = \"expressions\"\n[expressions]\ntasks = 6\n\
+                check = [\"for a in 3..=14: powmod(a, 2^1279 - 2, 2^1279 - 1) == 1\"]\n\
+                [policy]\nquorum = 2\nreplicas = 2\ndistinct = [\"engine\"]\n";
+    let job = cluster.job_file("fermat", text);
+    let (code, printed) = cluster.submit(&job).wait();
+    assert_eq!(code, Some(0), "{printed}");
+    let results = cluster.results();
+    assert!(results.value.starts_with("true\t"), "{}", results.value);
+    let verdicts = results.report["verdicts"].as_array().expect("a list");
+    assert_eq!(verdicts.iter().map(engines).collect::<Vec<_>>(), vec![BTreeSet::from(["cpu", "gpu"]); 6]);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::{
     collections::BTreeSet,
     num::NonZeroUsize,
     ops::Range,
-    sync::mpsc,
+    sync::{Arc, mpsc},
     thread,
     time::{Duration, Instant},
 };
@@ -20,6 +20,7 @@ use job::{
 };
 use wire::{domain::Axis, formula::Formula};
 
+use super::timed_powers::TimedPowers;
 use crate::config::threads_available;
 
 /// A task's samples are computed until one takes at least this long.
@@ -27,6 +28,8 @@ const SAMPLE_MIN: Duration = Duration::from_millis(250);
 /// A task without samples is cancelled after this time, and its duration is
 /// extrapolated from its progress.
 const SAMPLE_MAX: Duration = Duration::from_secs(1);
+/// It gets this much more if it shows no progress by then. The trial division of a long number takes some seconds.
+const PATIENCE: Duration = Duration::from_secs(4);
 /// The maximum number of sampled tasks. They are spread evenly over the job.
 const SAMPLES: u8 = 64;
 /// No further sample starts after this long, and none runs longer.
@@ -89,7 +92,9 @@ pub enum NoEstimate {
 /// The measured or extrapolated time of a task.
 struct Timing {
     seconds: f64,
-    /// The outcome of the task, or of the sample that was timed. `None` if that was cancelled.
+    /// The part of that time that belongs to skipped powers.
+    skipped_s: f64,
+    /// The outcome of the task, or of the sample that was timed. `None` if that was cancelled, or has skipped a power.
     outcome: Option<Outcome>,
 }
 
@@ -245,7 +250,7 @@ impl TimeEstimate {
 /// Returns `None` if the task makes no progress.
 fn time_task(task: &Task, formula: Formula) -> Option<Timing> {
     match task.samples(formula) {
-        none if none.is_empty() => time_by_progress(task.clone(), formula, SAMPLE_MAX),
+        none if none.is_empty() => time_by_progress(task.clone(), formula, &[SAMPLE_MAX, PATIENCE]),
         smaller => time_by_samples(smaller),
     }
 }
@@ -256,11 +261,11 @@ fn time_by_samples(samples: Vec<TaskSample>) -> Option<Timing> {
     let mut extrapolated = None;
     for TaskSample { task, formula, time_factor } in samples {
         // Even the smallest sample of a scan may take hours, because a position can hold a whole range.
-        let Some(timing) = time_by_progress(task, formula, SAMPLING_MAX) else { break };
+        let Some(timing) = time_by_progress(task, formula, &[SAMPLING_MAX]) else { break };
         if timing.ends_search() {
             return Some(timing);
         }
-        let is_long_enough = timing.seconds >= SAMPLE_MIN.as_secs_f64();
+        let is_long_enough = timing.seconds - timing.skipped_s >= SAMPLE_MIN.as_secs_f64();
         extrapolated = Some(Timing { seconds: timing.seconds * time_factor, ..timing });
         if is_long_enough {
             break;
@@ -269,25 +274,40 @@ fn time_by_samples(samples: Vec<TaskSample>) -> Option<Timing> {
     extrapolated
 }
 
-/// Times a task. If it takes longer than `deadline`, cancels it and extrapolates its progress.
-fn time_by_progress(task: Task, formula: Formula, deadline: Duration) -> Option<Timing> {
+/// Times a task. After the first of the `waits` at whose end it shows progress, cancels it and extrapolates.
+fn time_by_progress(task: Task, formula: Formula, waits: &[Duration]) -> Option<Timing> {
     let control = Control::default();
+    let powers = Arc::new(TimedPowers::default());
+    control.set_power_engine(powers.clone());
     let (done, ended) = mpsc::sync_channel(1);
     let running = control.clone();
     thread::spawn(move || {
         let began = Instant::now();
         let outcome = engine::run_on_cpu(&task, formula, &running).ok();
-        let seconds = began.elapsed().as_secs_f64();
         // The send fails only if the task was cancelled.
-        let _ = done.send(outcome.map(|outcome| Timing { seconds, outcome: Some(outcome) }));
+        let _ = done.send(outcome.map(|outcome| (outcome, began.elapsed())));
     });
-    if let Ok(timing) = ended.recv_timeout(deadline) {
-        return timing;
+    let timing = |elapsed: Duration, factor: f64, outcome: Option<Outcome>| {
+        let skipped = powers.skipped();
+        Timing {
+            seconds: (elapsed + skipped).as_secs_f64() * factor,
+            skipped_s: skipped.as_secs_f64() * factor,
+            outcome: outcome.filter(|_| skipped.is_zero()),
+        }
+    };
+    let mut waited = Duration::ZERO;
+    for wait in waits {
+        if let Ok(result) = ended.recv_timeout(*wait) {
+            return result.map(|(outcome, elapsed)| timing(elapsed, 1.0, Some(outcome)));
+        }
+        waited += *wait;
+        if control.permille() > 0 {
+            break;
+        }
     }
     let permille = control.permille();
     control.cancel();
-    (permille > 0)
-        .then(|| Timing { seconds: deadline.as_secs_f64() * 1000.0 / f64::from(permille), outcome: None })
+    (permille > 0).then(|| timing(waited, 1000.0 / f64::from(permille), None))
 }
 
 /// Describes where the first two formulas of the job's first task differ on its smallest sample. Returns `None` if they

@@ -4,14 +4,17 @@
 //! The plan, the engine and the outcome bytes are the same as in a cluster, but there are no replicas, votes
 //! or signatures.
 //!
-//! With a GPU, each task that has a kernel runs there, and a fault of the GPU ends the job. The report counts
+//! With a GPU, each task that has a kernel runs there, and so do long powers. A fault of the GPU ends the job. The report counts
 //! the tasks that the CPU computed for lack of a kernel.
 
 pub mod estimate;
 mod measured_tasks;
+mod powers;
 pub mod spot_check;
+mod timed_powers;
 
 use std::{
+    collections::BTreeMap,
     fs::File,
     io::{BufWriter, Write},
     num::NonZeroUsize,
@@ -40,7 +43,7 @@ use user_files::{
 };
 use wire::{domain::Engine, formula::Formula, limits::REFUSED_RUNS_NAMED_MAX, memory::TooLarge};
 
-use self::measured_tasks::MeasuredTasks;
+use self::{measured_tasks::MeasuredTasks, powers::PowersAhead};
 use crate::{
     config,
     machine::{
@@ -193,11 +196,12 @@ struct GpuShare {
 ///
 /// # Errors
 /// Returns an [`AloneError`], which determines the exit code.
-pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, AloneError> {
+pub fn run(arguments: &Compute, gpus: Option<&Arc<dyn Gpus>>) -> Result<ExitCode, AloneError> {
     let CheckedJob { spec, plan, pieces, .. } = CheckedJob::read(&arguments.job, cli::output::tell)?;
     let mut tasks = (0..plan.tasks()).filter_map(|index| plan.task(index));
     let may_get_kernel = plan.may_usually_grow() && plan.has_kernel();
-    if gpus.is_some() && !may_get_kernel && !tasks.any(|task| task.engines().contains(&Engine::Gpu)) {
+    let suits_cards = |task: Task| task.engines().contains(&Engine::Gpu) || task.may_have_long_powers();
+    if gpus.is_some() && !may_get_kernel && !tasks.any(suits_cards) {
         return Err(AloneError::NoKernel);
     }
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
@@ -270,8 +274,11 @@ fn compute_all(
     arguments: &Compute,
     pool: &rayon::ThreadPool,
     threads: NonZeroUsize,
-    gpus: Option<&dyn Gpus>,
+    gpus: Option<&Arc<dyn Gpus>>,
 ) -> Result<ComputeReport, AloneError> {
+    let mut ahead = gpus.and_then(|gpus| PowersAhead::on(gpus, threads));
+    let mut foreseen = BTreeMap::new();
+    let gpus = gpus.map(|gpus| &**gpus);
     let checkpoints = open_checkpoints(arguments)?;
     let programs = LocalPrograms::of(plan, pieces)?;
     let failed = |source| AloneError::File {
@@ -311,13 +318,31 @@ fn compute_all(
             return Err(AloneError::Formula { formula, known: known.join(" or ") });
         }
         let _memory = reserve(index, &task, formula, threads)?;
-        let control = control_with(programs.as_ref(), pieces);
-        let _cache_memory = scans.attach_for(&task, &control);
-        let _checkpoint_guard = checkpoints.as_ref().map(|store| store.attach(&control, &task.id(), formula));
-        preparing += gpus.map_or(Duration::ZERO, |gpus| prepare_card(gpus, &task));
+        let prepare = |task: &Task| {
+            let control = control_with(programs.as_ref(), pieces);
+            let cache_memory = scans.attach_for(task, &control);
+            let checkpoint_guard =
+                checkpoints.as_ref().map(|store| store.attach(&control, &task.id(), formula));
+            (control, (cache_memory, checkpoint_guard))
+        };
+        let mut route = CardRoute::Kernel;
+        if let Some(ahead) = ahead.as_mut().filter(|_| task.may_have_long_powers()) {
+            let plan = assembler.plan();
+            pool.install(|| ahead.foresee(plan, index, &mut foreseen, prepare));
+            if foreseen.contains_key(&index) || !task.engines().contains(&Engine::Gpu) {
+                route = CardRoute::LongPowers;
+            }
+        }
+        // A search may have ended before some of the foreseen tasks.
+        foreseen = foreseen.split_off(&index);
+        let (control, _guards) = foreseen.remove(&index).unwrap_or_else(|| prepare(&task));
+        match (route, &ahead) {
+            (CardRoute::LongPowers, Some(ahead)) => drop(ahead.attach(&task, &control)),
+            _ => preparing += gpus.map_or(Duration::ZERO, |gpus| prepare_card(gpus, &task)),
+        }
         let task_started = Instant::now();
         let (computed, computing) =
-            pool.install(|| parallel::measure(|| compute_task(index, &task, formula, &control, gpus)));
+            pool.install(|| parallel::measure(|| compute_task(index, &task, formula, &control, gpus, route)));
         let (outcome, engine) = computed?;
         if engine == Engine::Gpu {
             gpu_tasks += 1;
@@ -400,6 +425,13 @@ fn prepare_card(gpus: &dyn Gpus, task: &Task) -> Duration {
     started.elapsed()
 }
 
+/// What a card may do for a task.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum CardRoute {
+    Kernel,
+    LongPowers,
+}
+
 /// Computes one task, and returns the engine that a ballot would name.
 fn compute_task(
     index: u64,
@@ -407,24 +439,27 @@ fn compute_task(
     formula: Formula,
     control: &Control,
     gpus: Option<&dyn Gpus>,
+    route: CardRoute,
 ) -> Result<(Outcome, Engine), AloneError> {
     let no_outcome = |error: &dyn std::error::Error| AloneError::Engine { index, reason: error.to_string() };
     let on_cpu =
         || engine::run_on_cpu(task, formula, control).map_err(|error| AloneError::of_engine(index, error));
     let suits_cards = || task.engines().contains(&Engine::Gpu) && !engine::is_beyond_cards(task, control);
-    let Some(gpus) = gpus.filter(|_| suits_cards()) else {
+    let Some(gpus) = gpus.filter(|_| route == CardRoute::LongPowers || suits_cards()) else {
         return Ok((on_cpu()?, Engine::Cpu));
     };
     let serving = || gpus.in_service().pop().map(|card| card.unit).ok_or(AloneError::GpuFailed { index });
-    if let Some(outcome) = gpus.run(serving()?, task, control).map_err(|error| no_outcome(&error))? {
-        return Ok((outcome, Engine::Gpu));
-    }
-    let card = serving()?;
-    if !task.execution().is_long_arithmetic {
-        return Ok((on_cpu()?, Engine::Cpu));
-    }
-    if let Some(long_card) = gpus.long_card(card) {
-        attach_card(control, long_card);
+    if route == CardRoute::Kernel {
+        if let Some(outcome) = gpus.run(serving()?, task, control).map_err(|error| no_outcome(&error))? {
+            return Ok((outcome, Engine::Gpu));
+        }
+        let card = serving()?;
+        if !task.execution().is_long_arithmetic {
+            return Ok((on_cpu()?, Engine::Cpu));
+        }
+        if let Some(long_card) = gpus.long_card(card) {
+            attach_card(control, long_card);
+        }
     }
     let outcome = on_cpu()?;
     serving()?;

@@ -29,7 +29,7 @@ use worker::{
     machine::{
         awake::StayAwake,
         card_records::CardRecords,
-        gpus::Gpus as _,
+        gpus::Gpus,
         identity::MachineIdentity,
         memory::{self, AddressSpaceTooSmall, MemoryLoan},
     },
@@ -201,6 +201,7 @@ fn compute_alone(arguments: &WorkerComputeArguments) -> Result<ExitCode, WorkerE
         adapter.ok_or_else(|| CardFailure::from(gpu::GpuError::NoAdapter(Vec::new())))?,
         options,
     )?;
+    let pool: Arc<dyn Gpus> = Arc::new(pool);
     let ended = alone::run(&arguments.alone, Some(&pool));
     if let Some(records) = options.records {
         records.save();

@@ -13,7 +13,7 @@ use compute::{
     audit::{self, AuditFinding, CpuSeriesSums, SeriesSums},
     engine,
 };
-use job::task::Task;
+use job::task::{AuditMethod, Task};
 use tracing::{info, warn};
 use transport::Connection;
 use wire::{
@@ -58,18 +58,34 @@ impl Executor {
         let name = BlobName::Outcome(order.outcome);
         let outcome =
             self.fetch(&connection, "outcome to be audited", name, task.outcome_bytes_max()).await?;
-        let witness = if task.audits().needs_witness() {
-            let name = BlobName::Witness(order.outcome, order.prover);
-            let subject = "witness of the outcome to be audited";
-            Some(self.fetch(&connection, subject, name, task.witness_bytes_max()).await?)
-        } else {
-            None
-        };
+        let witness = self.fetch_witness(&task, order, &connection).await?;
         let weight = task.weight();
         let control = work.control.clone();
         let evidence = AuditInput { task, order, outcome, witness };
         let executor = self.clone();
         self.in_slot(weight, memory, control, move || executor.test(&evidence, &work)).await
+    }
+
+    /// Returns `None` if the audit needs no witness, or can do without one that has not arrived.
+    async fn fetch_witness(
+        &self,
+        task: &Task,
+        order: AuditOrder,
+        connection: &Connection,
+    ) -> Result<Option<Bytes>, NotComputed> {
+        let method = task.audits();
+        if !method.needs_witness() {
+            return Ok(None);
+        }
+        let name = BlobName::Witness(task.witness_name(order.outcome), order.prover);
+        let subject = "witness of the outcome to be audited";
+        match self.fetch(connection, subject, name, task.witness_bytes_max()).await {
+            Err(NotComputed::Failed(reason)) if method == AuditMethod::Chains => {
+                info!(%reason, "the audit computes all tests of primality itself");
+                Ok(None)
+            }
+            fetched => fetched.map(Some),
+        }
     }
 
     fn test(&self, evidence: &AuditInput, work: &ReplicaWork) -> Result<Computed, NotComputed> {
@@ -106,7 +122,9 @@ impl Executor {
         }
         let finding = match finding {
             Ok(finding) => finding,
-            Err(audit::AuditError::Cancelled(_)) => return Err(NotComputed::Cancelled),
+            Err(audit::AuditError::Cancelled(_)) => {
+                return Err(work.control.fault().map_or(NotComputed::Cancelled, NotComputed::Hardware));
+            }
             Err(audit::AuditError::Differs(difference)) => {
                 return objection(task, work.formula, difference, elapsed);
             }

@@ -5,7 +5,8 @@
 //! tasks. Heavy tasks, GPU tasks and tasks too large to fit in a lease each get a tokio task, which waits for
 //! a slot and for memory ([`crate::machine::memory`]). A heavy task then starts on a free thread (`heavy_queue`).
 //! A cancelled computation that does not stop is abandoned with its thread pool (`pools`). A screening takes no slot,
-//! and runs on threads of its own. A task that a card may compute first waits for its lane (`cards`).
+//! and runs on threads of its own. A task that a card may compute first waits for its lane (`cards`),
+//! or for its long powers (`powers`).
 
 mod audit;
 mod cards;
@@ -14,6 +15,7 @@ mod heavy_queue;
 mod idle_cards;
 mod light_queue;
 mod pools;
+mod powers;
 mod units;
 
 use std::{
@@ -39,10 +41,11 @@ use job::{
     outcome::Outcome,
     pieces::PieceSource,
     screening::ScreeningTask,
-    task::{Task, Weight},
+    task::{AuditMethod, Task, Weight},
 };
 use light_queue::LightQueue;
 use pools::{ComputePool, ComputePools};
+use powers::LongPowers;
 use tokio::{
     runtime::Handle,
     sync::{Semaphore, mpsc, oneshot},
@@ -535,8 +538,22 @@ impl Executor {
             task.engines().contains(&Engine::Gpu)
                 && (*need == GpuNeed::Required || task.weight() == Weight::Heavy)
         };
-        let computed = if let Some(need) = work.gpu_need.filter(is_placed) {
+        let long_powers = self.long_powers_of(&task, &work).await;
+        let placed = work.gpu_need.filter(|need| is_placed(need) && long_powers != LongPowers::Found);
+        let computed = if let Some(need) = placed {
             task::boxed(self.execute_where_placed(task, work, need, pieces)).await?
+        } else if long_powers != LongPowers::Excluded {
+            let attempt = ReplicaWork { control: work.control.clone(), ..work };
+            let computed =
+                task::boxed(self.execute_with_powers(Arc::clone(&task), attempt, long_powers)).await?;
+            let needs_kernel = work.gpu_need == Some(GpuNeed::Required) && is_placed(&GpuNeed::Required);
+            if needs_kernel && computed.engine.engine == Engine::Cpu {
+                // No power has reached the card, and the vote may need its ballot.
+                drop(computed);
+                task::boxed(self.execute_where_placed(task, work, GpuNeed::Required, pieces)).await?
+            } else {
+                computed
+            }
         } else {
             if let Some(pieces) = pieces {
                 work.control.set_pieces(pieces);
@@ -638,13 +655,13 @@ impl Executor {
     }
 
     /// Calls `run` as soon as a slot is free. The caller has already reserved the task's `memory`.
-    async fn in_slot(
+    async fn in_slot<T: Send + 'static>(
         &self,
         weight: Weight,
         memory: Option<Reservation>,
         control: Control,
-        run: impl FnOnce() -> Result<Computed, NotComputed> + Send + 'static,
-    ) -> Result<Computed, NotComputed> {
+        run: impl FnOnce() -> Result<T, NotComputed> + Send + 'static,
+    ) -> Result<T, NotComputed> {
         let _slot = match weight {
             Weight::Question | Weight::Light => None,
             Weight::Heavy => Some(self.slots.acquire().await.map_err(|_| NotComputed::Cancelled)?),
@@ -669,12 +686,12 @@ impl Executor {
 
     /// Runs `work` on the current thread pool and waits for its result. After a cancellation, waits only
     /// briefly before abandoning the pool.
-    async fn supervise(
+    async fn supervise<T>(
         &self,
         work: Arc<Mutex<Option<impl FnOnce() + Send + 'static>>>,
-        mut computed: oneshot::Receiver<Result<Computed, NotComputed>>,
+        mut computed: oneshot::Receiver<Result<T, NotComputed>>,
         control: &Control,
-    ) -> Result<Computed, NotComputed> {
+    ) -> Result<T, NotComputed> {
         let pending = || work.lock().unwrap_or_else(PoisonError::into_inner);
         let begin = |pool: &Arc<ComputePool>| {
             let work = Arc::clone(&work);
@@ -762,9 +779,11 @@ impl Executor {
         let TracedOutcome { outcome, witness, origin } = traced;
         let mut computed =
             self.store_outcome(outcome, OutcomeClass::of(task, elapsed), work, origin, elapsed)?;
-        if let Some(witness) = witness {
+        // A card's kernel records no chains. The coordinator still asks for the witness, which is then empty.
+        let empty = || (work.witness && task.audits() == AuditMethod::Chains).then(Witness::default);
+        if let Some(witness) = witness.or_else(empty) {
             let pieces = witness.into_parts().into_iter().map(Bytes::from_owner).collect();
-            let stored = self.store.put_witness(computed.digest, pieces);
+            let stored = self.store.put_witness(task.witness_name(computed.digest), pieces);
             computed.holds.push(stored.map_err(|error: StoreError| NotComputed::Failed(error.to_string()))?);
         }
         Ok(computed)

@@ -10,11 +10,14 @@
 //!
 //! For decimals, a routine is a value and a formula at about one size, since the gain of a card grows with the size.
 //!
+//! Long powers are placed batch by batch, and not task by task (`powers`).
+//!
 //! The workers of an embedded cluster share one [`Placer`], which gives the replicas of a task different cards.
 
 mod audits;
 mod board;
 mod forecast;
+mod powers;
 mod probe;
 mod rates;
 mod request;
@@ -41,6 +44,7 @@ use wire::{
 
 pub(crate) use self::{
     audits::is_card_faster,
+    powers::{CardHost, PowerCardChoice, PowerQueues},
     request::{ComputeLane, LaneRequest},
 };
 use self::{
@@ -73,7 +77,8 @@ impl PlacerOptions {
     /// Returns `None` if no card may compute the lease. The coordinator has chosen among the `introduced` engines.
     pub(crate) fn need_of(self, lease: &Lease, introduced: &[EngineIntroduction]) -> Option<GpuNeed> {
         match lease.engine {
-            Engine::Gpu if lease.cpu_suffices && !self.prefers_cards => Some(GpuNeed::Optional),
+            _ if lease.cpu_suffices && !self.prefers_cards => Some(GpuNeed::Optional),
+            Engine::Cpu if lease.cpu_suffices => Some(GpuNeed::Required),
             Engine::Gpu => Some(GpuNeed::Required),
             Engine::Cpu => {
                 let is_before_cards =
@@ -87,7 +92,8 @@ impl PlacerOptions {
 #[derive(Debug)]
 pub struct Placer {
     pub(crate) options: PlacerOptions,
-    pub(crate) meter: CardMeter,
+    pub(crate) meter: Arc<CardMeter>,
+    pub(crate) power_queues: Arc<PowerQueues>,
     /// Why an embedded cluster has not listed the card that its machine seems to have.
     pub(crate) closed_cards: Option<IdleCardCause>,
     board: Mutex<LaneBoard>,
@@ -108,9 +114,11 @@ impl Placer {
     pub fn new(options: PlacerOptions) -> Self {
         let mut board = LaneBoard::new(options.prefers_cards, Instant::now());
         board.expects_cards = options.opens_late;
+        let meter = Arc::<CardMeter>::default();
         Self {
             options,
-            meter: CardMeter::default(),
+            power_queues: PowerQueues::new(Arc::clone(&meter)),
+            meter,
             closed_cards: None,
             board: Mutex::new(board),
             assigned: watch::Sender::default(),

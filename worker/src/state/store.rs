@@ -305,14 +305,14 @@ impl OutcomeStore {
         self.room.measure(&self.path(&task));
     }
 
-    /// Stores the witness that an audit of `outcome` needs. The witness is the concatenation of `pieces`,
+    /// Stores a witness under its [name](job::task::Task::witness_name). The witness is the concatenation of `pieces`,
     /// and stays while the caller keeps the returned hold.
     ///
     /// # Errors
     /// Returns a [`StoreError`] if the write fails.
-    pub fn put_witness(&self, outcome: Digest, pieces: Vec<Bytes>) -> Result<RoomHold, StoreError> {
+    pub fn put_witness(&self, name: Digest, pieces: Vec<Bytes>) -> Result<RoomHold, StoreError> {
         let failed = |source| StoreError { folder: self.witnesses.folder().to_owned(), source };
-        self.witnesses.put(outcome, pieces).map_err(failed)
+        self.witnesses.put(name, pieces).map_err(failed)
     }
 
     /// Holds what a coordinator may fetch for a ballot: its outcome if that is long, and the witness if the lease asks for
@@ -330,7 +330,7 @@ impl OutcomeStore {
             holds.push(hold);
         }
         if wants_witness {
-            holds.push(self.witnesses.hold(digest)?);
+            holds.push(self.witnesses.hold(&replica.task.0).or_else(|| self.witnesses.hold(digest))?);
         }
         Some(holds)
     }
@@ -367,7 +367,7 @@ impl BlobSource for OutcomeStore {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         let digest = match name {
             BlobName::Outcome(digest) => digest,
-            BlobName::Witness(outcome, _) => return self.witnesses.blob(&outcome).await,
+            BlobName::Witness(name, _) => return self.witnesses.blob(&name).await,
             _ => {
                 return Ok(None);
             }

@@ -15,9 +15,13 @@ use wire::digest::Digest;
 
 use crate::room::{DiskRoom, RoomHold, WriteNeed};
 
-/// The maximum number of witnesses that nobody holds. Each is several times the size of its outcome, and is requested soon or
-/// never.
+/// The number of witnesses that stay although nobody holds them, whatever their sizes are. A witness is requested soon or never.
 const UNHELD_MAX: usize = 8;
+/// Further witnesses stay while they are among so many newest ones in memory. A worker may finish many short tasks of a search
+/// before the coordinator asks for the first witness.
+const RECENT_MAX: usize = 1024;
+/// The maximum total size of those newest witnesses.
+const RECENT_BYTES_MAX: u64 = MEMORY_BYTES_MAX / 2;
 /// The maximum total size of the witnesses in memory.
 const MEMORY_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
@@ -31,13 +35,23 @@ pub(super) struct WitnessStore {
 
 #[derive(Debug)]
 struct StoredWitness {
-    outcome: Digest,
+    name: Digest,
     /// `None` if the witness is in a file, which the room may have deleted.
     pieces: Option<Vec<Bytes>>,
 }
 
 fn length_bytes(pieces: &[Bytes]) -> u64 {
     pieces.iter().map(|piece| piece.len() as u64).sum()
+}
+
+/// Counts the newest witnesses that are within [`RECENT_MAX`] and [`RECENT_BYTES_MAX`].
+fn recent_count(stored: &VecDeque<StoredWitness>) -> usize {
+    let in_memory = stored.iter().rev().take(RECENT_MAX).map_while(|witness| witness.pieces.as_deref());
+    let totals = in_memory.scan(0, |total_bytes, pieces| {
+        *total_bytes += length_bytes(pieces);
+        Some(*total_bytes)
+    });
+    totals.take_while(|total_bytes| *total_bytes <= RECENT_BYTES_MAX).count()
 }
 
 impl WitnessStore {
@@ -55,26 +69,26 @@ impl WitnessStore {
         &self.folder
     }
 
-    fn path(&self, outcome: &Digest) -> PathBuf {
-        self.folder.join(outcome.to_string())
+    fn path(&self, name: &Digest) -> PathBuf {
+        self.folder.join(name.to_string())
     }
 
     fn stored(&self) -> MutexGuard<'_, VecDeque<StoredWitness>> {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Stores the concatenation of `pieces` as the witness of `outcome`, in place of any earlier one.
-    pub(super) fn put(&self, outcome: Digest, pieces: Vec<Bytes>) -> io::Result<RoomHold> {
-        let hold = self.room.hold(self.path(&outcome));
+    /// Stores the concatenation of `pieces` as the witness `name`, in place of any earlier one.
+    pub(super) fn put(&self, name: Digest, pieces: Vec<Bytes>) -> io::Result<RoomHold> {
+        let hold = self.room.hold(self.path(&name));
         let mut stored = self.stored();
-        let unheld =
-            stored.iter().map(|witness| witness.outcome).filter(|old| !self.room.is_held(&self.path(old)));
-        let replaced: Vec<Digest> = unheld.rev().skip(UNHELD_MAX).chain([outcome]).collect();
-        stored.retain(|witness| !replaced.contains(&witness.outcome));
+        let older = stored.iter().rev().skip(recent_count(&stored)).map(|witness| witness.name);
+        let unheld = older.filter(|old| !self.room.is_held(&self.path(old)));
+        let replaced: Vec<Digest> = unheld.skip(UNHELD_MAX).chain([name]).collect();
+        stored.retain(|witness| !replaced.contains(&witness.name));
         let memory_bytes: u64 =
             stored.iter().filter_map(|witness| witness.pieces.as_deref()).map(length_bytes).sum();
         let fits_in_memory = memory_bytes + length_bytes(&pieces) <= MEMORY_BYTES_MAX;
-        stored.push_back(StoredWitness { outcome, pieces: fits_in_memory.then(|| pieces.clone()) });
+        stored.push_back(StoredWitness { name, pieces: fits_in_memory.then(|| pieces.clone()) });
         drop(stored);
         for path in replaced.iter().map(|old| self.path(old)) {
             // Most witnesses have no file.
@@ -83,33 +97,33 @@ impl WitnessStore {
         }
         if !fits_in_memory {
             self.room
-                .write(length_bytes(&pieces), WriteNeed::Required, move || self.write(&outcome, &pieces))?;
+                .write(length_bytes(&pieces), WriteNeed::Required, move || self.write(&name, &pieces))?;
             self.room.measure(hold.path());
         }
         Ok(hold)
     }
 
-    fn write(&self, outcome: &Digest, pieces: &[Bytes]) -> io::Result<()> {
+    fn write(&self, name: &Digest, pieces: &[Bytes]) -> io::Result<()> {
         fs::create_dir_all(&self.folder)?;
         let mut file = NamedTempFile::new_in(&self.folder)?;
         pieces.iter().try_for_each(|piece| file.write_all(piece))?;
-        system::files::persist(file, &self.path(outcome))
+        system::files::persist(file, &self.path(name))
     }
 
-    fn in_memory(&self, outcome: &Digest) -> Option<Vec<Bytes>> {
-        self.stored().iter().find(|witness| witness.outcome == *outcome)?.pieces.clone()
+    fn in_memory(&self, name: &Digest) -> Option<Vec<Bytes>> {
+        self.stored().iter().find(|witness| witness.name == *name)?.pieces.clone()
     }
 
     /// Returns `None` if the witness is gone.
-    pub(super) fn hold(&self, outcome: &Digest) -> Option<RoomHold> {
-        let hold = self.room.hold(self.path(outcome));
-        (self.in_memory(outcome).is_some() || hold.path().exists()).then_some(hold)
+    pub(super) fn hold(&self, name: &Digest) -> Option<RoomHold> {
+        let hold = self.room.hold(self.path(name));
+        (self.in_memory(name).is_some() || hold.path().exists()).then_some(hold)
     }
 
-    pub(super) async fn blob(&self, outcome: &Digest) -> io::Result<Option<Blob>> {
-        match self.in_memory(outcome) {
+    pub(super) async fn blob(&self, name: &Digest) -> io::Result<Option<Blob>> {
+        match self.in_memory(name) {
             Some(pieces) => Ok(Some(Blob::Pieces(pieces))),
-            None => Blob::from_file(&self.path(outcome)).await,
+            None => Blob::from_file(&self.path(name)).await,
         }
     }
 }
@@ -118,17 +132,17 @@ impl WitnessStore {
 mod tests {
     use super::*;
 
-    fn outcome(number: u8) -> Digest {
+    fn name(number: u8) -> Digest {
         Digest([number; 32])
     }
 
     fn put(store: &WitnessStore, number: u8, lengths: &[u64]) -> RoomHold {
         let piece = |length: &u64| vec![number; usize::try_from(*length).expect("a small number")].into();
-        store.put(outcome(number), lengths.iter().map(piece).collect()).expect("room")
+        store.put(name(number), lengths.iter().map(piece).collect()).expect("room")
     }
 
     async fn length(store: &WitnessStore, number: u8) -> Option<u64> {
-        store.blob(&outcome(number)).await.expect("it is read").map(|blob| blob.length_bytes())
+        store.blob(&name(number)).await.expect("it is read").map(|blob| blob.length_bytes())
     }
 
     #[tokio::test]
@@ -136,19 +150,33 @@ mod tests {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = WitnessStore::open(DiskRoom::new(folder.path(), u64::MAX));
         let files = || fs::read_dir(store.folder()).expect("the folder").count();
-        let _uncounted = put(&store, 100, &[4]);
-        put(&store, 0, &[MEMORY_BYTES_MAX - 12]);
+        let _uncounted = put(&store, 100, &[MEMORY_BYTES_MAX - 12]);
+        put(&store, 0, &[4]);
         put(&store, 1, &[16]);
-        assert_eq!((files(), length(&store, 0).await), (1, Some(MEMORY_BYTES_MAX - 12)));
+        assert_eq!((files(), length(&store, 0).await), (1, Some(4)));
         put(&store, 1, &[20, 12]);
         assert_eq!((files(), length(&store, 1).await), (1, Some(32)));
         for number in 2..=10 {
-            put(&store, number, &[1]);
+            put(&store, number, &[16]);
         }
-        for (number, expected) in [(0, None), (1, None), (2, Some(1)), (100, Some(4))] {
+        for (number, expected) in [(0, None), (1, None), (2, Some(16)), (100, Some(MEMORY_BYTES_MAX - 12))] {
             assert_eq!(length(&store, number).await, expected, "witness {number}");
         }
-        assert_eq!(files(), 0);
+        assert_eq!(files(), 9);
+    }
+
+    #[tokio::test]
+    async fn many_short_witnesses_stay_and_evict_no_long_one() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let store = WitnessStore::open(DiskRoom::new(folder.path(), u64::MAX));
+        put(&store, 0, &[RECENT_BYTES_MAX + 1]);
+        put(&store, 1, &[]);
+        for number in 2..=200 {
+            put(&store, number, &[100]);
+        }
+        for (number, expected) in [(0, RECENT_BYTES_MAX + 1), (1, 0), (2, 100)] {
+            assert_eq!(length(&store, number).await, Some(expected), "witness {number}");
+        }
     }
 
     #[tokio::test]
@@ -158,7 +186,7 @@ mod tests {
         put(&store, 0, &[MEMORY_BYTES_MAX]);
         put(&store, 1, &[100_000]);
         put(&store, 2, &[100_000]);
-        assert!(store.hold(&outcome(1)).is_none());
+        assert!(store.hold(&name(1)).is_none());
         assert_eq!(length(&store, 2).await, Some(100_000));
     }
 }

@@ -1,4 +1,4 @@
-//! Gives a computation of decimals the card of another process. The plan, the checks, the checkpoints and the witness stay
+//! Gives decimals and long powers the card of another process. The plan, the checks, the checkpoints and the witness stay
 //! in the worker, where no driver can touch them.
 
 use std::{
@@ -153,7 +153,7 @@ impl LongCard for RemoteLongCard {
 
     fn warn(&mut self) {
         let device = self.channel.process.device();
-        warn!(device, "a GPU's result failed its check modulo a prime, and is computed again");
+        warn!(device, "a GPU's result failed its check, and is computed again");
     }
 
     fn reject(&mut self) {
