@@ -63,6 +63,7 @@ impl Tasks for SyntheticTasks {
             audits: AuditMethod::Nothing,
             needs: Vec::new(),
             is_long_arithmetic: false,
+            shares_card: false,
             is_long: false,
         }
     }
