@@ -147,6 +147,21 @@ fn a_check_says_how_a_statement_is_computed_and_how_far_its_time_can_be_trusted(
 }
 
 #[test]
+fn a_check_counts_the_time_of_the_long_powers_that_it_skips_and_ignores_their_values() {
+    let check =
+        |statement| last_json(&succeeds(&run(command("coordinator").args(["check", "--json", statement]))));
+
+    // No core squares a number of this length in 5 microseconds.
+    let single = check("is_prime(2^216091 - 1)");
+    assert!(single["estimated_s"].as_f64() > Some(216_091.0 * 5e-6), "{single}");
+
+    // The check puts 1 in place of a skipped power, and none of these powers is 1.
+    let search = check("first a in 3..=1000: powmod(a, 2^100000, 2^110503 - 1) == 1");
+    assert_eq!(search["may_end_early"], true, "{search}");
+    assert!(search["estimated_s"].as_f64() > Some(998.0 * 100_000.0 * 2e-6), "{search}");
+}
+
+#[test]
 fn a_check_tells_the_tasks_of_a_long_scan_and_the_size_of_its_certificate() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let [job, out] = ["search.toml", "out"].map(|name| folder.path().join(name));

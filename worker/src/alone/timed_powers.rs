@@ -13,7 +13,7 @@ use rug::Integer;
 
 /// The squarings of a power are timed for this long.
 const TIMED: Duration = Duration::from_millis(10);
-/// A power is computed if it takes less than this, or if its modulus and exponent have at most so many bits.
+/// A power is computed if it takes less than this, or if its modulus and exponent have at most [`QUICK_BITS_MAX`] bits.
 const SKIPPED_MIN: Duration = Duration::from_millis(50);
 const QUICK_BITS_MAX: u32 = 4096;
 

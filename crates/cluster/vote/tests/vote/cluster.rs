@@ -102,7 +102,7 @@ struct ClusterTasks {
 pub(crate) enum Presumption {
     Nothing,
     Right,
-    /// It presumes other tasks than those that follow.
+    /// The plan presumes tasks that differ from the ones that follow.
     Wrong,
 }
 

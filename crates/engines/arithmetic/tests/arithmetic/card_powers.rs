@@ -6,7 +6,7 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use arithmetic::{
@@ -386,7 +386,9 @@ fn a_long_batch_waits_until_the_card_is_timed_and_then_runs_where_it_ends_sooner
     let control = low_control();
     let powers = list.attach(&ChainQueue::new(Box::new(slower.clone())), CardDemand::IfFaster, &control);
     powers.foresee(&control);
+    let deadline = Instant::now() + Duration::from_mins(2);
     while powers.is_pending(&control) {
+        assert!(Instant::now() < deadline, "the batch has not come back to its task");
         assert!(slower.state.operations.load(Relaxed) < 100_000, "the card has got the batch");
         std::thread::sleep(Duration::from_millis(10));
     }

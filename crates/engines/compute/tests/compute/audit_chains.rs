@@ -101,7 +101,7 @@ fn fault(task: &Task, evidence: &Evidence, seed: u8) -> AuditFault {
 
 type Forgery = Box<dyn Fn(&Power, &mut Vec<Integer>) + Send + Sync>;
 
-/// Calls every number composite. It keeps true residues for those that are, and forges those of a prime.
+/// Calls every number composite. It keeps the true residues of a composite, and forges the residues of a prime.
 struct Liar {
     forgery: Forgery,
     witness: Mutex<ChainWitness>,

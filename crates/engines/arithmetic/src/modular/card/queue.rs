@@ -61,7 +61,7 @@ pub trait ChainCard: Debug + Send + Sync {
 /// Whether a card must compute the powers of a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CardDemand {
-    /// It computes those that it can, however slowly.
+    /// The card computes every power that suits it, however slowly.
     Forced,
     IfFaster,
 }

@@ -73,7 +73,7 @@ impl BatchRates {
     pub(super) fn place(&mut self, batch: &BatchFacts, now: Instant) -> BatchPlace {
         let is_fresh = |rate: &&CardRate| now.saturating_duration_since(rate.measured_at) < FRESH_FOR;
         let cores_s = batch.cores_s();
-        // More chains take a card at most proportionally longer, and fewer take it no longer.
+        // A card's time grows at most in proportion to the number of chains, and does not grow if there are fewer.
         let is_sooner = |rate: &CardRate| {
             rate.step_s * (f64::from(batch.chains) / f64::from(rate.chains)).max(1.0) * batch.steps_max
                 < cores_s

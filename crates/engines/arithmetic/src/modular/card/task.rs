@@ -152,7 +152,7 @@ struct ForeseenPower {
     /// The position after its window.
     window_end: u128,
     is_asked: AtomicBool,
-    /// A point may be evaluated twice.
+    /// Kept after the first use, since a point may be evaluated twice.
     residues: OnceLock<Vec<Integer>>,
 }
 

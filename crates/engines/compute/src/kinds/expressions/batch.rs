@@ -20,9 +20,12 @@ use job::{
     outcome::Outcome,
 };
 use rayon::prelude::*;
-use wire::{formula::Formula, limits::CHAIN_WITNESS_BYTES_MAX};
+use wire::formula::Formula;
 
-use super::{chains, difference::repeated};
+use super::{
+    chains::{self, ChainKeeping},
+    difference::repeated,
+};
 use crate::kinds::{
     AuditAbort, AuditFault, Challenge, Strength,
     rng::ChallengeRng,
@@ -43,20 +46,19 @@ impl ComputeKind for Batch {
         formula: Formula,
         control: &Control,
     ) -> Result<(Outcome, Option<Witness>), EngineError> {
-        let compute = || self.compute(formula, control);
-        if self.has_chains() { chains::keep_witness(control, compute) } else { Ok((compute()?, None)) }
+        ChainKeeping::when(self.has_chains()).compute(control, || self.compute(formula, control))
     }
 
     fn memory_bytes(&self, _formula: Formula, with_witness: bool, _threads: NonZeroUsize) -> u64 {
-        if with_witness && self.has_chains() { chains::KEEPER_MEMORY_BYTES } else { 0 }
+        ChainKeeping::when(with_witness && self.has_chains()).prover_memory_bytes()
     }
 
     fn audit_memory_bytes(&self, _formula: Formula) -> u64 {
-        if self.has_chains() { chains::AUDIT_MEMORY_BYTES } else { 0 }
+        ChainKeeping::when(self.has_chains()).auditor_memory_bytes()
     }
 
     fn witness_bytes_max(&self, _formula: Formula) -> u64 {
-        if self.has_chains() { CHAIN_WITNESS_BYTES_MAX } else { 0 }
+        ChainKeeping::when(self.has_chains()).witness_bytes_max()
     }
 
     fn compare_at(&self, place: &ComparedPlace, control: &Control) -> Result<Option<Difference>, Cancelled> {
@@ -81,7 +83,7 @@ impl ComputeKind for Batch {
     }
 
     fn dry_run(&self, first: u128, with_witness: bool, run: &DryRun, _control: &Control) -> u128 {
-        chains::foresee(with_witness && self.has_chains(), run, || {
+        ChainKeeping::when(with_witness && self.has_chains()).foresee(run, || {
             let mut end = first;
             for text in self.expressions.iter().skip(usize::try_from(first).unwrap_or(usize::MAX)) {
                 if names_powers(text, self.answers) {

@@ -21,10 +21,10 @@ use job::{
     expressions::{BlockEnd, ComparedPlace, Difference, ScanTask, ScannedBlocks, ShapeFault},
     outcome::Outcome,
 };
-use wire::{domain::Engine, formula::Formula, limits::CHAIN_WITNESS_BYTES_MAX};
+use wire::{domain::Engine, formula::Formula};
 
 use super::{
-    chains,
+    chains::{self, ChainKeeping},
     difference::repeated,
     scan_checkpoint::ScanCheckpoints,
     scan_claim::{ClaimedBlock, claimed_blocks},
@@ -116,20 +116,19 @@ impl ComputeKind for ScanTask {
         formula: Formula,
         control: &Control,
     ) -> Result<(Outcome, Option<Witness>), EngineError> {
-        let compute = || self.compute(formula, control);
-        if self.is_audited_whole() { chains::keep_witness(control, compute) } else { Ok((compute()?, None)) }
+        ChainKeeping::when(self.is_audited_whole()).compute(control, || self.compute(formula, control))
     }
 
     fn memory_bytes(&self, _formula: Formula, with_witness: bool, _threads: NonZeroUsize) -> u64 {
-        if with_witness && self.is_audited_whole() { chains::KEEPER_MEMORY_BYTES } else { 0 }
+        ChainKeeping::when(with_witness && self.is_audited_whole()).prover_memory_bytes()
     }
 
     fn audit_memory_bytes(&self, _formula: Formula) -> u64 {
-        if self.is_audited_whole() { chains::AUDIT_MEMORY_BYTES } else { 0 }
+        ChainKeeping::when(self.is_audited_whole()).auditor_memory_bytes()
     }
 
     fn witness_bytes_max(&self, _formula: Formula) -> u64 {
-        if self.is_audited_whole() { CHAIN_WITNESS_BYTES_MAX } else { 0 }
+        ChainKeeping::when(self.is_audited_whole()).witness_bytes_max()
     }
 
     fn compare_at(&self, place: &ComparedPlace, control: &Control) -> Result<Option<Difference>, Cancelled> {
@@ -157,7 +156,8 @@ impl ComputeKind for ScanTask {
     }
 
     fn dry_run(&self, first: u128, with_witness: bool, run: &DryRun, control: &Control) -> u128 {
-        chains::foresee(with_witness && self.is_audited_whole(), run, || dry_run(self, first, run, control))
+        ChainKeeping::when(with_witness && self.is_audited_whole())
+            .foresee(run, || dry_run(self, first, run, control))
     }
 
     fn uses_scan_cache(&self) -> bool {

@@ -109,7 +109,7 @@ impl<'c> ChainCheck<'c> {
         u64::from(ROUNDS) * round + u64::from(self.root_order.significant_bits())
     }
 
-    /// Returns whether a check of so many pieces is clearly cheaper than the chain.
+    /// Returns whether a check with this number of pieces is clearly cheaper than the chain.
     fn pays(&self, pieces: u32) -> bool {
         (1..=PIECES_MAX).contains(&pieces)
             && self.squarings(pieces) <= u64::from(self.power.exponent.significant_bits()) * 3 / 4

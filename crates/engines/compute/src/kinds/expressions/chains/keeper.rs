@@ -15,14 +15,14 @@ use super::{
     witness::{ChainWitness, chain_bytes, chain_name, pieces_within},
 };
 
-/// Nobody knows how many chains will follow, so each takes at most this part of the free room.
+/// The number of further chains is unknown, so each takes at most this part of the free room.
 const ROOM_SHARES: u64 = 8;
-/// A chain may exceed its part to get so many pieces. Its check then costs about a tenth of it.
+/// A chain may exceed its part to get this many pieces. Its check then costs about a tenth of it.
 const PIECES_WANTED: u32 = 32;
 
 /// Runs `compute`, and returns the witness of the chains that it has computed with `control`. The witness is empty if
 /// `control` has served a prover or an auditor before.
-pub(in crate::kinds::expressions) fn keep_witness<T, E>(
+pub(super) fn keep_witness<T, E>(
     control: &Control,
     compute: impl FnOnce() -> Result<T, E>,
 ) -> Result<(T, Option<Witness>), E> {

@@ -29,19 +29,66 @@ use arithmetic::{
     control::{Cancelled, Control},
     modular::{Power, card::DryRun},
 };
+use digits::constants::Witness;
 use job::task::CHAIN_AUDIT_ERROR_LOG2;
 use wire::limits::CHAIN_WITNESS_BYTES_MAX;
 
+pub(super) use self::auditor::with_witness;
+use self::keeper::keep_witness;
 pub use self::witness::ChainWitness;
-pub(super) use self::{auditor::with_witness, keeper::keep_witness};
 use crate::kinds::Strength;
 
 /// The guarantee of an audit that evaluates a whole task.
 pub(super) const WHOLE_STRENGTH: Strength = Strength::ErrorBelow { log2: CHAIN_AUDIT_ERROR_LOG2 as i64 };
-/// An auditor holds the witness as bytes and as numbers, and copies the residues of the chains that it checks.
-pub(super) const AUDIT_MEMORY_BYTES: u64 = 4 * CHAIN_WITNESS_BYTES_MAX;
-/// A prover holds the witness as numbers, and then encodes it.
-pub(super) const KEEPER_MEMORY_BYTES: u64 = 2 * CHAIN_WITNESS_BYTES_MAX;
+
+/// Whether the computation of a task keeps a witness of its chains.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum ChainKeeping {
+    Off,
+    On,
+}
+
+impl ChainKeeping {
+    pub(super) fn when(keeps_witness: bool) -> Self {
+        if keeps_witness { Self::On } else { Self::Off }
+    }
+
+    pub(super) fn witness_bytes_max(self) -> u64 {
+        match self {
+            Self::Off => 0,
+            Self::On => CHAIN_WITNESS_BYTES_MAX,
+        }
+    }
+
+    /// A prover holds the witness as numbers, and then encodes it.
+    pub(super) fn prover_memory_bytes(self) -> u64 {
+        2 * self.witness_bytes_max()
+    }
+
+    /// An auditor holds the witness as bytes and as numbers, and copies the residues of the chains that it checks.
+    pub(super) fn auditor_memory_bytes(self) -> u64 {
+        4 * self.witness_bytes_max()
+    }
+
+    /// Runs `compute`, and returns the witness of the chains that it has computed with `control`, if one is kept.
+    pub(super) fn compute<T, E>(
+        self,
+        control: &Control,
+        compute: impl FnOnce() -> Result<T, E>,
+    ) -> Result<(T, Option<Witness>), E> {
+        match self {
+            Self::Off => Ok((compute()?, None)),
+            Self::On => keep_witness(control, compute),
+        }
+    }
+
+    /// Runs `evaluate` as a dry run. If a witness is kept, the run gets a keeper of its own, and so notes each chain with the
+    /// pieces that the task's keeper will ask for.
+    pub(super) fn foresee(self, run: &DryRun, evaluate: impl FnOnce() -> u128) -> u128 {
+        let Ok((end, _)) = self.compute(run.control(), || Ok::<_, Infallible>(evaluate()));
+        end
+    }
+}
 
 /// Runs the test without a witness.
 fn is_minus_one(power: &Power, control: &Control) -> Result<bool, Cancelled> {
@@ -50,14 +97,4 @@ fn is_minus_one(power: &Power, control: &Control) -> Result<bool, Cancelled> {
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Runs `evaluate` as a dry run. If the task keeps a witness, the run gets a keeper of its own, and so notes each chain with the
-/// pieces that the task's keeper will ask for.
-pub(super) fn foresee(keeps_witness: bool, run: &DryRun, evaluate: impl FnOnce() -> u128) -> u128 {
-    if !keeps_witness {
-        return evaluate();
-    }
-    let Ok((end, _)) = keep_witness(run.control(), || Ok::<_, Infallible>(evaluate()));
-    end
 }

@@ -43,7 +43,7 @@ pub(super) fn chain_name(power: &Power) -> Digest {
     hasher.finish()
 }
 
-/// Returns the most bytes that a chain of `number` takes with so many pieces.
+/// Returns the most bytes that a chain of `number` takes with this number of pieces.
 pub(super) fn chain_bytes(number: &Integer, pieces: u32) -> u64 {
     HEADER_BYTES + u64::from(pieces) * (residue_words(number) * WORD_BYTES) as u64
 }
