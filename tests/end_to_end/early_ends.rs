@@ -155,10 +155,16 @@ fn a_check_counts_the_time_of_the_long_powers_that_it_skips_and_ignores_their_va
     let single = check("is_prime(2^216091 - 1)");
     assert!(single["estimated_s"].as_f64() > Some(216_091.0 * 5e-6), "{single}");
 
-    // The check puts 1 in place of a skipped power, and none of these powers is 1.
-    let search = check("first a in 3..=1000: powmod(a, 2^100000, 2^110503 - 1) == 1");
-    assert_eq!(search["may_end_early"], true, "{search}");
-    assert!(search["estimated_s"].as_f64() > Some(998.0 * 100_000.0 * 2e-6), "{search}");
+    // Each search needs all 998 powers. The value that stands in for a skipped power would end the last at once.
+    for statement in [
+        "first(a in 3..=1000: powmod(a, 2^100000, 2^110503 - 1) == 1)",
+        "for a in 3..=1000: powmod(a, 2^100000, 2^110503 - 1) != 1",
+        "for a in 3..=1000: powmod(a, 2^110503 - 2, 2^110503 - 1) == 1",
+    ] {
+        let search = check(statement);
+        assert_eq!(search["may_end_early"], true, "{search}");
+        assert!(search["estimated_s"].as_f64() > Some(998.0 * 100_000.0 * 2e-6), "{search}");
+    }
 }
 
 #[test]

@@ -94,13 +94,18 @@ struct Timing {
     seconds: f64,
     /// The part of that time that belongs to skipped powers.
     skipped_s: f64,
-    /// The outcome of the task, or of the sample that was timed. `None` if that was cancelled, or has skipped a power.
+    /// The outcome of the task, or of the sample that was timed. `None` if that was cancelled.
     outcome: Option<Outcome>,
 }
 
 impl Timing {
+    /// Returns the outcome, unless it rests on the made-up value of a skipped power.
+    fn true_outcome(&self) -> Option<&Outcome> {
+        self.outcome.as_ref().filter(|_| self.skipped_s == 0.0)
+    }
+
     fn ends_search(&self) -> bool {
-        self.outcome.as_ref().is_some_and(Outcome::ends_search)
+        self.true_outcome().is_some_and(Outcome::ends_search)
     }
 }
 
@@ -196,8 +201,10 @@ impl JobTrial<'_> {
         let timings = timings.collect::<Option<Vec<_>>>()?;
         let slowest = timings.into_iter().max_by(|one, other| one.seconds.total_cmp(&other.seconds))?;
         if let Some(outcome) = &slowest.outcome {
-            self.superfluous.push(self.plan.superfluous_after(index, outcome));
             self.requested.extend(task.requested_work(outcome));
+        }
+        if let Some(outcome) = slowest.true_outcome() {
+            self.superfluous.push(self.plan.superfluous_after(index, outcome));
             self.answered.insert(index);
         }
         let may_end_early = task.may_end_early() && !slowest.ends_search();
@@ -265,6 +272,11 @@ fn time_by_samples(samples: Vec<TaskSample>) -> Option<Timing> {
         if timing.ends_search() {
             return Some(timing);
         }
+        // A made-up power has ended this sample before its last position, so only a smaller one tells the time of each.
+        let is_cut_short = timing.outcome.as_ref().is_some_and(Outcome::ends_search);
+        if is_cut_short && extrapolated.is_some() {
+            break;
+        }
         let is_long_enough = timing.seconds - timing.skipped_s >= SAMPLE_MIN.as_secs_f64();
         extrapolated = Some(Timing { seconds: timing.seconds * time_factor, ..timing });
         if is_long_enough {
@@ -292,7 +304,7 @@ fn time_by_progress(task: Task, formula: Formula, waits: &[Duration]) -> Option<
         Timing {
             seconds: (elapsed + skipped).as_secs_f64() * factor,
             skipped_s: skipped.as_secs_f64() * factor,
-            outcome: outcome.filter(|_| skipped.is_zero()),
+            outcome,
         }
     };
     let mut waited = Duration::ZERO;

@@ -17,7 +17,7 @@ const TIMED: Duration = Duration::from_millis(10);
 const SKIPPED_MIN: Duration = Duration::from_millis(50);
 const QUICK_BITS_MAX: u32 = 4096;
 
-/// A skipped power has a wrong value, so the outcome of the sample is then useless.
+/// A skipped power has a made-up value, so the outcome of the sample may be wrong.
 #[derive(Debug, Default)]
 pub(super) struct TimedPowers {
     skipped: Mutex<Duration>,
@@ -37,17 +37,22 @@ impl PowerEngine for TimedPowers {
             let duration = squaring_time(&power.modulus, control).saturating_mul(steps);
             if duration >= SKIPPED_MIN {
                 *self.skipped.lock().unwrap_or_else(PoisonError::into_inner) += duration;
-                return Ok(vec![Integer::from(1); pieces as usize]);
+                return Ok(vec![ordinary_residue(&power.modulus); pieces as usize]);
             }
         }
         power.residues_on_cpu(pieces, control)
     }
 }
 
+/// Returns a residue that is about as long as the modulus, and that no search is likely to look for.
+fn ordinary_residue(modulus: &Integer) -> Integer {
+    (Integer::from(modulus / 1_000_003_u32) + 2_u32) % modulus
+}
+
 /// Returns the least time of one squaring, which other processes have disturbed least.
 fn squaring_time(number: &Integer, control: &Control) -> Duration {
     let modulus = LongModulus::new(number, control);
-    let mut residue = modulus.residue(&(Integer::from(number / 1_000_003_u32) + 2_u32));
+    let mut residue = modulus.residue(&ordinary_residue(number));
     let began = Instant::now();
     let mut least = Duration::MAX;
     for squarings in 0.. {
