@@ -1,7 +1,7 @@
 //! Implements `coordinator serve --standby-of`, which keeps a copy of another coordinator's state up to date
 //! so that the copy can replace it.
 
-use std::{convert::Infallible, process::ExitCode};
+use std::process::ExitCode;
 
 use cli::{Address, interrupted};
 use ledger::{DATABASE_FILE, Durability};
@@ -94,7 +94,7 @@ struct Standby {
 
 impl Standby {
     /// Follows the coordinator's ledger, and retries while the coordinator is unreachable.
-    async fn follow(&mut self, target: &Target) -> Result<Infallible, CommandError> {
+    async fn follow(&mut self, target: &Target) -> Result<!, CommandError> {
         let mut backoff = Backoff::new();
         loop {
             let failure = match self.follow_once(target, &mut backoff).await {

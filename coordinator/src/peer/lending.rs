@@ -1,7 +1,7 @@
 //! Lends the leader the files in a peer's state directory. The leader fetches its missing files before it orders
 //! the peer to delete its copy. By then the peer's coordinator may have stopped.
 
-use std::{convert::Infallible, io, path::Path};
+use std::{io, path::Path};
 
 use ledger::{FILES_DIR, OUTCOMES_DIR};
 use tracing::debug;
@@ -27,7 +27,7 @@ impl BlobSource for LentFiles<'_> {
 }
 
 /// Answers the leader's requests for files, one at a time.
-pub(super) async fn lend_files(leader: &Connection, state_dir: &Path) -> Infallible {
+pub(super) async fn lend_files(leader: &Connection, state_dir: &Path) -> ! {
     while let Ok(mut stream) = leader.accept_stream().await {
         if let Ok(Opening::Blob(request)) = stream.opening().await
             && let Err(error) = blob::serve(stream, request, &LentFiles { state_dir }).await

@@ -2,7 +2,7 @@
 //!
 //! The link follows changes of the leader, and retries until the leader refuses the peer for good.
 
-use std::{convert::Infallible, path::PathBuf, time::Duration};
+use std::{path::PathBuf, time::Duration};
 
 use tokio::{
     sync::{mpsc, watch},
@@ -174,7 +174,7 @@ impl LeaderLink {
         endpoints: &mut ClientEndpoints,
         leader: &str,
         members: &mut Option<String>,
-    ) -> Result<Infallible, LinkFailure> {
+    ) -> Result<!, LinkFailure> {
         let cluster = self.roster.cluster();
         let connected =
             connect_from(endpoints, &self.key, cluster, leader, RESPONSE_TIMEOUT, &self.config).await;
@@ -234,7 +234,7 @@ impl LeaderLink {
         Some(Credential::issue_pass(&cluster_key, self.key.node_id(), operator))
     }
 
-    async fn receive_orders(&self, reader: &mut FrameReader) -> Result<Infallible, FrameError> {
+    async fn receive_orders(&self, reader: &mut FrameReader) -> Result<!, FrameError> {
         loop {
             let order = reader.require().await?;
             if let PeerOrder::Roster(signed) = &order
@@ -246,7 +246,7 @@ impl LeaderLink {
         }
     }
 
-    async fn send_reports(&self, writer: &mut FrameWriter) -> Result<Infallible, FrameError> {
+    async fn send_reports(&self, writer: &mut FrameWriter) -> Result<!, FrameError> {
         let mut changes = self.announcement.clone();
         loop {
             changes.mark_unchanged();

@@ -4,7 +4,6 @@
 //! workers, clients and peers. A follower serves read-only clients, and redirects the others to the leader.
 
 use std::{
-    convert::Infallible,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -239,7 +238,7 @@ impl Acceptor {
 }
 
 /// Offers each roster to the node on `connection`. Without a roster it sends nothing.
-async fn offer_roster(connection: &Connection, group: Option<&dyn MemberGroup>) -> Infallible {
+async fn offer_roster(connection: &Connection, group: Option<&dyn MemberGroup>) -> ! {
     match group {
         Some(group) => gossip::offer(connection, group.roster()).await,
         None => std::future::pending().await,

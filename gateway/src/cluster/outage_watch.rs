@@ -1,7 +1,6 @@
 //! Notices when the leader stops answering, and reads from a surviving coordinator until a leader answers again.
 
 use std::{
-    convert::Infallible,
     sync::{Arc, Weak},
     time::{Duration, Instant},
 };
@@ -152,7 +151,7 @@ impl ClusterHandle {
     }
 
     /// Publishes what a survivor knows, until it is dropped.
-    async fn survey(&self, rejection: &LastRejection) -> Infallible {
+    async fn survey(&self, rejection: &LastRejection) -> ! {
         let began = Instant::now();
         let mut survivor = None;
         sleep(SURVEY_AFTER).await;

@@ -2,7 +2,6 @@
 //! organisation has certificates.
 
 use std::{
-    convert::Infallible,
     io,
     net::{IpAddr, SocketAddr},
     sync::Arc,
@@ -172,7 +171,7 @@ impl HttpAcceptor {
     }
 }
 
-async fn refuse(_: Request<Incoming>) -> Result<Response<Body>, Infallible> {
+async fn refuse(_: Request<Incoming>) -> Result<Response<Body>, !> {
     let error = format!("all {CONNECTIONS_MAX} connection slots are in use; try again later");
     let mut response = ApiError::new(StatusCode::SERVICE_UNAVAILABLE, error).into_response();
     let headers = response.headers_mut();

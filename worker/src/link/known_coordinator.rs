@@ -2,7 +2,7 @@
 //! the roster lets it find a cluster of peers whose coordinators have all changed.
 //! The ledger head lets it detect a coordinator that was restored from an old copy of its state.
 
-use std::{convert::Infallible, io, time::Duration};
+use std::{io, time::Duration};
 
 use cli::known_coordinators::{KnownCoordinator, KnownCoordinators};
 use tokio::time::Instant;
@@ -35,7 +35,7 @@ pub(crate) async fn ways_in(config: &WorkerConfig) -> WaysIn {
 }
 
 /// Stores each newer roster that the worker learns.
-pub(crate) async fn record_rosters(config: &WorkerConfig, roster: &KnownRoster) -> Infallible {
+pub(crate) async fn record_rosters(config: &WorkerConfig, roster: &KnownRoster) -> ! {
     let mut changes = roster.subscribe();
     loop {
         let newest = changes.borrow_and_update().clone();
@@ -76,7 +76,7 @@ pub(crate) async fn watch_ledger(
     config: &WorkerConfig,
     connection: &Connection,
     coordinators: Option<CoordinatorAddresses>,
-) -> Infallible {
+) -> ! {
     if !config.persistent {
         // The cluster ends with this worker, so there is no later ledger to compare.
         return std::future::pending().await;

@@ -1,6 +1,6 @@
 //! Lets a peer's worker learn addresses from its peer, which finds the cluster even after all of them have changed.
 
-use std::{convert::Infallible, future::pending, path::Path, time::Duration};
+use std::{future::pending, path::Path, time::Duration};
 
 use cli::peer_state::{PEER_WORKER_DIR, PeerState};
 use tokio::time::sleep;
@@ -9,7 +9,7 @@ use transport::{known_roster::KnownRoster, task};
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// Offers each roster that the peer stores. Does nothing unless `state_dir` lies in a peer's.
-pub(super) async fn follow_roster(state_dir: &Path, roster: &KnownRoster) -> Infallible {
+pub(super) async fn follow_roster(state_dir: &Path, roster: &KnownRoster) -> ! {
     let Some(peer_dir) = state_dir.parent().filter(|_| state_dir.ends_with(PEER_WORKER_DIR)) else {
         return pending().await;
     };

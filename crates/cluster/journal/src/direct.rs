@@ -12,7 +12,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use redb::{StorageBackend, backends::FileBackend};
+use redb::{BackendError, StorageBackend, backends::FileBackend};
 
 use crate::file::BLOCK_BYTES;
 
@@ -49,7 +49,7 @@ impl DirectFile {
     /// Fails if the file cannot be opened for reading and writing.
     pub fn open(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
-        let file = FileBackend::new(file).map_err(io::Error::other)?;
+        let file = FileBackend::new(file);
         let direct = open_direct(path).ok();
         let direct =
             direct.map(|file| DirectWriter { file, buffer: vec![0; DIRECT_BYTES_MAX + BLOCK_BYTES] });
@@ -102,20 +102,20 @@ fn is_unsupported(error: &io::Error) -> bool {
 }
 
 impl StorageBackend for DirectFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.file.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.file.read(offset, out)
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         self.state().is_unsynced = true;
         self.file.set_len(length)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let mut state = self.state();
         if state.is_unsynced {
             self.file.sync_data()?;
@@ -124,21 +124,21 @@ impl StorageBackend for DirectFile {
         Ok(())
     }
 
-    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), BackendError> {
         let mut state = self.state();
         let is_short = bytes.len() <= DIRECT_BYTES_MAX;
         let is_aligned = bytes.len().is_multiple_of(BLOCK_BYTES) && offset.is_multiple_of(BLOCK_BYTES as u64);
         if let Some(direct) = state.direct.as_mut().filter(|_| is_short && is_aligned) {
             match direct.write(offset, bytes) {
                 Err(error) if is_unsupported(&error) => state.direct = None,
-                written => return written,
+                written => return Ok(written?),
             }
         }
         state.is_unsynced = true;
         self.file.write(offset, bytes)
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 }

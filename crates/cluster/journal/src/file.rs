@@ -175,6 +175,6 @@ impl JournalFile {
     }
 
     pub(crate) fn erase(self) -> io::Result<()> {
-        self.file.set_len(0)
+        Ok(self.file.set_len(0)?)
     }
 }

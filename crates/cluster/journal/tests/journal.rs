@@ -6,7 +6,7 @@ use std::{
 };
 
 use journal::{Journal, JournalContents, JournalOp, Payload, Recovered, packing};
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 const BLOCK: usize = 4096;
 
@@ -45,31 +45,31 @@ fn small(number: u64) -> usize {
 }
 
 impl StorageBackend for FaultyDisk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.image().cached.len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         out.copy_from_slice(&self.image().cached[small(offset)..][..out.len()]);
         Ok(())
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         let mut image = self.image();
         image.cached.resize(small(length), 0);
         image.durable.resize(small(length), 0);
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let Image { cached, durable, dirty, fails } = &mut *self.image();
         for at in dirty.drain(..).filter(|at| fails.is_none_or(|saved| saved >> (at / BLOCK % 64) & 1 == 1)) {
             durable[at..at + BLOCK].copy_from_slice(&cached[at..at + BLOCK]);
         }
-        fails.take().map_or(Ok(()), |_| Err(io::Error::other("the disk has failed")))
+        fails.take().map_or(Ok(()), |_| Err(io::Error::other("the disk has failed").into()))
     }
 
-    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), BackendError> {
         let mut image = self.image();
         let range = small(offset)..small(offset) + bytes.len();
         image.cached[range.clone()].copy_from_slice(bytes);

@@ -150,8 +150,7 @@ fn write_file(
     let file = fs::create_dir_all(folder)
         .and_then(|()| tempfile::NamedTempFile::new_in(folder))
         .map_err(LedgerError::io("write in", folder))?;
-    let backend = FileBackend::new(file.reopen().map_err(LedgerError::io("write", path))?)
-        .map_err(LedgerError::database("write", path))?;
+    let backend = FileBackend::new(file.reopen().map_err(LedgerError::io("write", path))?);
     let mut database = OpenDatabase::open(backend, path)?;
     let transaction = database.begin_write()?;
     let mut table = transaction.open_table(BLOCKS).map_err(LedgerError::database("write", path))?;
@@ -260,7 +259,7 @@ pub fn shrink(state_dir: &Path) -> Result<(), LedgerError> {
             .write(true)
             .open(path)
             .map_err(LedgerError::io("open", path))?;
-        let file = FileBackend::new(file).map_err(LedgerError::database("open", path))?;
+        let file = FileBackend::new(file);
         Ok::<_, LedgerError>(PatientFile::new(file, &ballast))
     };
     let path = state_dir.join(crate::DATABASE_FILE);

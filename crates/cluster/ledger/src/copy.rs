@@ -33,7 +33,7 @@ impl LedgerReader {
         let path = &self.path;
         guarded(path, || {
             let from = self.database.begin_read()?;
-            let file = FileBackend::new(file).map_err(LedgerError::database("copy", path))?;
+            let file = FileBackend::new(file);
             let mut copy = OpenDatabase::open(file, path)?;
             let to = copy.begin_write()?;
             copy_tables(&from, &to).map_err(LedgerError::database("copy", path))?;

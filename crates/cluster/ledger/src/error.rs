@@ -157,8 +157,8 @@ impl LedgerError {
     }
 
     /// Returns a `map_err` adapter for an I/O error from `action` on `path`.
-    pub(crate) fn io(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
-        move |source| Self::Io { action, path: path.to_owned(), source }
+    pub(crate) fn io<E: Into<io::Error>>(action: &'static str, path: &Path) -> impl FnOnce(E) -> Self {
+        move |source| Self::Io { action, path: path.to_owned(), source: source.into() }
     }
 
     /// Returns a `map_err` adapter for a database error from `action` on `path`.
@@ -169,7 +169,9 @@ impl LedgerError {
             }
             // Our own storage backend wraps its errors in I/O errors.
             redb::Error::Io(source) => source.downcast().unwrap_or_else(Self::io(action, path)),
-            redb::Error::DatabaseAlreadyOpen => Self::InUse { path: path.to_owned() },
+            redb::Error::DatabaseAlreadyOpen | redb::Error::LockProtocolMismatch => {
+                Self::InUse { path: path.to_owned() }
+            }
             redb::Error::PreviousIo | redb::Error::DatabaseClosed => Self::Stopped { path: path.to_owned() },
             redb::Error::Corrupted(what) => Self::damaged(path, what),
             redb::Error::TableDoesNotExist(table) => {

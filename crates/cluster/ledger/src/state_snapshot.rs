@@ -11,7 +11,7 @@ use record::{
     ledger::Record,
     state::{JobFacts, State},
 };
-use redb::Durability;
+use redb::{Durability, ReadableTable};
 use tracing::{info, warn};
 use wire::{
     codec,

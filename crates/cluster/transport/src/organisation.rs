@@ -20,14 +20,13 @@ use quinn::{
 use rustls::{
     RootCertStore,
     client::{Resumption, WebPkiServerVerifier},
-    crypto::ring,
     pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, pem::PemObject},
     server::WebPkiClientVerifier,
 };
 
 use crate::{
     revocation::warn_of_expired_lists,
-    tls::{TlsError, protocols},
+    tls::{TlsError, crypto_provider, protocols},
 };
 
 /// The paths of a node's PEM files.
@@ -120,7 +119,7 @@ impl CertificateFiles {
 
     /// Returns a server configuration that requires a client certificate from the CA.
     pub(crate) fn server_config(&self) -> Result<QuicServerConfig, CertificateFileError> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = crypto_provider();
         let LoadedCertificates { chain, key, roots, revoked } = self.read()?;
         let clients = WebPkiClientVerifier::builder_with_provider(roots, Arc::clone(&provider));
         let clients = clients.with_crls(revoked).allow_unknown_revocation_status().build();
@@ -141,7 +140,7 @@ impl CertificateFiles {
     /// [`CertificateFileError`] if the files cannot be used.
     pub fn web_config(&self) -> Result<rustls::ServerConfig, CertificateFileError> {
         let LoadedCertificates { chain, key, .. } = self.read()?;
-        let mut config = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut config = rustls::ServerConfig::builder_with_provider(crypto_provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(TlsError::from)?
             .with_no_client_auth()
@@ -153,7 +152,7 @@ impl CertificateFiles {
 
     /// Returns a client configuration that requires a server certificate from the CA for the requested name.
     pub(crate) fn client_config(&self) -> Result<QuicClientConfig, CertificateFileError> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = crypto_provider();
         let LoadedCertificates { chain, key, roots, revoked } = self.read()?;
         let servers = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider));
         let servers = servers.with_crls(revoked).allow_unknown_revocation_status().build();

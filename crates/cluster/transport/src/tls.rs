@@ -61,7 +61,7 @@ pub(crate) type PresentedKey = Arc<OnceLock<NodeId>>;
 
 /// Returns a server configuration that accepts any client that proves its key.
 pub(crate) fn server_config(key: &SecretKey) -> Result<quinn::crypto::rustls::QuicServerConfig, TlsError> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = crypto_provider();
     let resolver = AlwaysResolvesServerRawPublicKeys::new(certified_key(key)?);
     let mut config = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
         .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -77,7 +77,7 @@ pub(crate) fn client_config(
     key: &SecretKey,
     expected: NodeId,
 ) -> Result<(quinn::crypto::rustls::QuicClientConfig, PresentedKey), TlsError> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = crypto_provider();
     let shown = PresentedKey::default();
     let verifier = PinnedKeyVerifier { expected, shown: Arc::clone(&shown), provider: Arc::clone(&provider) };
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
@@ -235,4 +235,13 @@ impl ClientCertVerifier for AnyKeyVerifier {
     fn requires_raw_public_keys(&self) -> bool {
         true
     }
+}
+
+/// Returns the cryptography of all connections. It has no key exchange that resists quantum computers.
+#[expect(
+    deprecated,
+    reason = "quinn, certificates and signatures all use ring, which builds with a C compiler alone"
+)]
+pub(crate) fn crypto_provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
 }

@@ -5,7 +5,7 @@
 //!
 //! A card that several drivers offer has an adapter for each. All of them are the unit of the first.
 
-use std::{collections::BTreeMap, convert::Infallible, fmt, path::Path, str::FromStr};
+use std::{collections::BTreeMap, fmt, path::Path, str::FromStr};
 
 use wire::{
     limits::NAME_BYTES_MAX,
@@ -36,9 +36,9 @@ pub enum GpuChoice {
 }
 
 impl FromStr for GpuChoice {
-    type Err = Infallible;
+    type Err = !;
 
-    fn from_str(text: &str) -> Result<Self, Infallible> {
+    fn from_str(text: &str) -> Result<Self, !> {
         Ok(match text.parse() {
             _ if text.is_empty() => Self::Best,
             _ if text == "slurm" => Self::Slurm,

@@ -298,16 +298,21 @@ impl Device {
         self.check()?;
         let is_skipped =
             matches!(self.drill, Some(DeviceDrill::SkippedSubmission(serial)) if serial == ticket.serial);
-        let submit = || self.queue.submit((!is_skipped).then_some(commands));
+        let submit = || {
+            let index = self.queue.submit((!is_skipped).then_some(commands));
+            // If wgpu has reported why it refused the commands, that reason comes first.
+            self.check()?;
+            let reason = || "it did not accept a submission".to_owned();
+            index.ok_or_else(|| self.fail(GpuError::Lost { device: self.name.clone(), reason: reason() }))
+        };
         let index = if rules().is_gentle {
             gentle::in_turn(|| {
-                let index = submit();
+                let index = submit()?;
                 self.poll(&index).map(|()| index)
             })?
         } else {
-            submit()
+            submit()?
         };
-        self.check()?;
         let (sender, mapped) = mpsc::sync_channel(1);
         readback.map_async(wgpu::MapMode::Read, move |result| {
             // The receiver may have been dropped.
@@ -377,8 +382,10 @@ impl Device {
         let device = self.name.clone();
         Err(self.fail(match error {
             wgpu::PollError::Timeout => GpuError::Stalled { device, waited_s: timeout.as_secs() },
-            // The device was lost in the meantime and never accepted the submission.
-            wgpu::PollError::WrongSubmissionIndex(..) => GpuError::Lost { device, reason: error.to_string() },
+            // The device was lost in the meantime and never accepted the submission. Only browsers cannot wait.
+            wgpu::PollError::WrongSubmissionIndex(..) | wgpu::PollError::CantWait => {
+                GpuError::Lost { device, reason: error.to_string() }
+            }
         }))
     }
 

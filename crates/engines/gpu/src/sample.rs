@@ -61,7 +61,7 @@ mod tests {
         let mut drawn = Vec::new();
         let Ok(()) = sampler.check(elapsed, parts, |part| {
             drawn.push(part);
-            Ok::<(), std::convert::Infallible>(())
+            Ok::<(), !>(())
         });
         drawn
     }

@@ -44,10 +44,7 @@ impl SpecialisedKernel {
     /// Returns naga's error if the shader is invalid.
     pub fn of_screening(kernel: ScreeningKernel) -> Result<Self, Box<dyn Error>> {
         let grants = [
-            (
-                wgpu::Features::SHADER_F16,
-                Capabilities::SHADER_FLOAT16 | Capabilities::SHADER_FLOAT16_IN_FLOAT32,
-            ),
+            (wgpu::Features::SHADER_F16, Capabilities::SHADER_FLOAT16),
             (wgpu::Features::SHADER_F64, Capabilities::FLOAT64),
             (wgpu::Features::SHADER_INT64, Capabilities::SHADER_INT64),
             (wgpu::Features::SUBGROUP, Capabilities::SUBGROUP),

@@ -10,7 +10,8 @@ use std::{
 };
 
 use redb::{
-    Builder, CompactionError, Database, ReadTransaction, ReadableDatabase, StorageBackend, WriteTransaction,
+    Builder, CompactionError, CompactionMode, Database, ReadTransaction, ReadableDatabase, StorageBackend,
+    WriteTransaction,
 };
 use tracing::{error, warn};
 
@@ -105,7 +106,12 @@ impl OpenDatabase {
         let compact = || {
             self.database
                 .as_mut()
-                .map(|database| database.get_mut().unwrap_or_else(PoisonError::into_inner).compact())
+                .map(|database| {
+                    database
+                        .get_mut()
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .compact(CompactionMode::Balanced)
+                })
                 .transpose()
                 .map(drop)
                 .map_err(LedgerError::database("write", &self.path))
@@ -117,7 +123,7 @@ impl OpenDatabase {
     /// `false` if one is in progress.
     pub(crate) fn compact_if_idle(&self) -> Result<bool, LedgerError> {
         let Some(Ok(mut database)) = self.database.as_ref().map(RwLock::try_write) else { return Ok(false) };
-        guarded(&self.path, || match database.compact() {
+        guarded(&self.path, || match database.compact(CompactionMode::Balanced) {
             Ok(_) => Ok(true),
             Err(CompactionError::TransactionInProgress) => Ok(false),
             Err(error) => Err(LedgerError::database("write", &self.path)(error)),

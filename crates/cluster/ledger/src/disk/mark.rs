@@ -68,7 +68,7 @@ impl MarkFile {
         let checksum = leaf_digest(&block[32..]);
         block[..32].copy_from_slice(&checksum.0);
         block.resize(BLOCK_BYTES, 0);
-        self.file.write(at as u64, &block)
+        Ok(self.file.write(at as u64, &block)?)
     }
 
     /// Returns the database header as of the last sync, or `None` if none is recorded.
@@ -86,7 +86,7 @@ impl MarkFile {
     /// If the write or the sync fails.
     pub(crate) fn set_header(&self, header: &[u8]) -> io::Result<()> {
         self.write(HEADER_OFFSET, header)?;
-        self.file.sync_data()
+        Ok(self.file.sync_data()?)
     }
 }
 
@@ -117,9 +117,9 @@ impl HeadMark {
     /// # Errors
     /// If the write or the sync fails.
     pub(crate) fn set(&mut self, head: &SignedHead) -> Result<(), LedgerError> {
+        self.set_unsynced(head)?;
         let MarkFile { file, path } = &self.file;
-        let written = self.file.write(self.next, &codec::encode(head)).and_then(|()| file.sync_data());
-        written.map_err(LedgerError::io("write", path))?;
+        file.sync_data().map_err(LedgerError::io("write", path))?;
         self.next = BLOCK_BYTES - self.next;
         Ok(())
     }

@@ -44,8 +44,7 @@ impl Overlay {
             io::ErrorKind::NotFound => LedgerError::Absent { path: path.to_owned() },
             _ => LedgerError::io("open", path)(error),
         })?;
-        let file = FileBackend::new(file).map_err(LedgerError::database("open", path))?;
-        Self::over(file).map_err(LedgerError::io("read", path))
+        Self::over(FileBackend::new(file)).map_err(LedgerError::io("read", path))
     }
 }
 
@@ -100,14 +99,14 @@ fn pieces(offset: u64, length: usize) -> impl Iterator<Item = (u64, usize, std::
 }
 
 impl<Backing: StorageBackend> StorageBackend for Overlay<Backing> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.changes().length)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let changes = self.changes();
         let end = offset.checked_add(out.len() as u64).filter(|end| *end <= changes.length);
-        let end = end.ok_or(io::ErrorKind::UnexpectedEof)?;
+        let end = end.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
         if changes.pages.is_empty() && end <= changes.file_length {
             drop(changes);
             return self.file.read(offset, out);
@@ -119,7 +118,7 @@ impl<Backing: StorageBackend> StorageBackend for Overlay<Backing> {
         Ok(())
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         let mut changes = self.changes();
         changes.length = length;
         changes.file_length = changes.file_length.min(length);
@@ -131,11 +130,11 @@ impl<Backing: StorageBackend> StorageBackend for Overlay<Backing> {
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
 
-    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), BackendError> {
         let mut changes = self.changes();
         for (number, within, range) in pieces(offset, bytes.len()) {
             let mut page = changes.page(number, &self.file)?;
@@ -145,7 +144,7 @@ impl<Backing: StorageBackend> StorageBackend for Overlay<Backing> {
         Ok(())
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 

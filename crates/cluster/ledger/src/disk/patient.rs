@@ -114,20 +114,24 @@ impl<File: StorageBackend> PatientFile<File> {
     }
 
     /// Calls `attempt` until it finds room.
-    fn until_room(&self, writer: &mut WriterState, attempt: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        while let Err(error) = attempt() {
+    fn until_room(
+        &self,
+        writer: &mut WriterState,
+        attempt: impl Fn() -> Result<(), BackendError>,
+    ) -> io::Result<()> {
+        while let Err(error) = attempt().map_err(io::Error::from) {
             let Some(wait) = self.doubt(writer, &error) else { return Err(error) };
             self.ballast.make_room(wait, error)?;
         }
         Ok(())
     }
 
-    fn sync(&self, writer: &mut WriterState) -> io::Result<()> {
+    fn sync(&self, writer: &mut WriterState) -> Result<(), BackendError> {
         if writer.doubt.is_none() {
-            match self.file.sync_data() {
+            match self.file.sync_data().map_err(io::Error::from) {
                 Ok(()) => self.unsynced().0.clear(),
                 Err(error) if self.doubt(writer, &error).is_some() => {}
-                Err(error) => return Err(error),
+                Err(error) => return Err(error.into()),
             }
         }
         while writer.doubt.is_some() {
@@ -151,11 +155,11 @@ impl<File: StorageBackend> PatientFile<File> {
 }
 
 impl<File: StorageBackend> StorageBackend for PatientFile<File> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.file.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let wanted = range_of(offset, out);
         // The copy comes first, because a sync may drop it between the two steps.
         let newer = self.unsynced().overlapping(wanted.clone());
@@ -167,19 +171,19 @@ impl<File: StorageBackend> StorageBackend for PatientFile<File> {
         Ok(())
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         let mut writer = self.writer();
         self.until_room(&mut writer, || self.file.set_len(length))?;
         self.unsynced().forget(length..u64::MAX);
         if writer.doubt.is_some() { self.sync(&mut writer) } else { Ok(()) }
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.sync(&mut self.writer())
     }
 
     /// A write without room succeeds, and the next sync waits in its place.
-    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), BackendError> {
         if bytes.is_empty() {
             return Ok(());
         }
@@ -191,15 +195,15 @@ impl<File: StorageBackend> StorageBackend for PatientFile<File> {
         drop(unsynced);
         writer.written_bytes += bytes.len();
         if writer.doubt.is_none()
-            && let Err(error) = self.file.write(offset, bytes)
+            && let Err(error) = self.file.write(offset, bytes).map_err(io::Error::from)
             && self.doubt(&mut writer, &error).is_none()
         {
-            return Err(error);
+            return Err(error.into());
         }
         if writer.written_bytes > UNSYNCED_BYTES_MAX { self.sync(&mut writer) } else { Ok(()) }
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 

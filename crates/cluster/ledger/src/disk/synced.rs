@@ -103,7 +103,7 @@ impl SyncedFile {
 fn is_header_corrupt(file: &Arc<dyn StorageBackend>, known: &[u8], path: &Path) -> bool {
     let opens = |header: &[u8]| {
         let overlay = Overlay::over(BorrowedFile(Arc::clone(file)));
-        let overlay = overlay.and_then(|overlay| overlay.write(0, header).map(|()| overlay));
+        let overlay = overlay.and_then(|overlay| Ok(overlay.write(0, header).map(|()| overlay)?));
         overlay.is_ok_and(|overlay| OpenDatabase::open_overlay(overlay, path).is_ok())
     };
     !opens(&[]) && opens(known)
@@ -129,34 +129,34 @@ fn rewrite(file: &dyn StorageBackend, holes: &FileHoles) -> io::Result<()> {
         file.write(at + unwritten as u64, &piece[unwritten..chunk_bytes])?;
         at += chunk_bytes as u64;
     }
-    file.sync_data()
+    Ok(file.sync_data()?)
 }
 
 impl StorageBackend for SyncedFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.ensure_durable()?;
         self.file.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.ensure_durable()?;
         self.file.read(offset, out)
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         self.file.set_len(length)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.file.sync_data()?;
-        self.record_header()
+        Ok(self.record_header()?)
     }
 
-    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), BackendError> {
         self.file.write(offset, bytes)
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 
@@ -190,23 +190,23 @@ impl StorageBackend for SyncedFile {
 pub(crate) struct BorrowedFile(pub(crate) Arc<dyn StorageBackend>);
 
 impl StorageBackend for BorrowedFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.0.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.0.read(offset, out)
     }
 
-    fn set_len(&self, _length: u64) -> io::Result<()> {
-        Err(io::ErrorKind::ReadOnlyFilesystem.into())
+    fn set_len(&self, _length: u64) -> Result<(), BackendError> {
+        Err(io::Error::from(io::ErrorKind::ReadOnlyFilesystem).into())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
 
-    fn write(&self, _offset: u64, _bytes: &[u8]) -> io::Result<()> {
-        Err(io::ErrorKind::ReadOnlyFilesystem.into())
+    fn write(&self, _offset: u64, _bytes: &[u8]) -> Result<(), BackendError> {
+        Err(io::Error::from(io::ErrorKind::ReadOnlyFilesystem).into())
     }
 }

@@ -1,6 +1,6 @@
 //! Finds a job by its name, or by a prefix of its id.
 
-use redb::ReadTransaction;
+use redb::{ReadTransaction, ReadableTable};
 use wire::{ids::JobId, message::JobMatch};
 
 use super::LedgerReader;
@@ -18,7 +18,7 @@ fn match_prefix(transaction: &ReadTransaction, prefix: &str) -> Result<JobMatch,
     let mut first = None;
     let bounds = JobId::from_hex(&format!("{prefix:0<32}")).zip(JobId::from_hex(&format!("{prefix:f<32}")));
     if let Some((low, high)) = bounds.filter(|_| !prefix.is_empty()) {
-        for row in transaction.open_table(JOBS)?.range::<&[u8; 16]>(&low.0..=&high.0)? {
+        for row in transaction.open_table(JOBS)?.range(&low.0..=&high.0)? {
             first.get_or_insert(JobId(*row?.0.value()));
             count += 1;
         }

@@ -29,7 +29,7 @@ impl LedgerReader {
     pub fn used_bytes(&self) -> Result<Option<u64>, LedgerError> {
         let path = &*self.path;
         let file = File::open(path).map_err(LedgerError::io("open", path))?;
-        let file = FileBackend::new(file).map_err(LedgerError::database("open", path))?;
+        let file = FileBackend::new(file);
         let _no_commits = self.database.begin_write()?;
         let overlay = Overlay::over(BorrowedFile(Arc::new(file))).map_err(LedgerError::io("read", path))?;
         guarded(path, || Ok(free_lists::allocated_bytes(overlay)))

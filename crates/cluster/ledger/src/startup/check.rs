@@ -6,7 +6,7 @@
 
 use std::{fs::OpenOptions, path::Path};
 
-use redb::backends::FileBackend;
+use redb::{ReadableTable, backends::FileBackend};
 use transport::directory::sync_directory;
 use wire::{head::SignedHead, merkle::Frontier};
 
@@ -91,7 +91,6 @@ pub fn restore_head(state_dir: &Path) -> Result<SignedHead, LedgerError> {
     let path = state_dir.join(HEAD_FILE);
     let file = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path);
     let file = FileBackend::new(file.map_err(LedgerError::io("write", &path))?);
-    let file = file.map_err(LedgerError::database("write", &path))?;
     HeadMark::open(MarkFile::open(file, &path)?)?.0.set(&head)?;
     sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
     Ok(head)

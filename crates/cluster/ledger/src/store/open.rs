@@ -94,7 +94,7 @@ impl Ledger {
         let open = |path: &Path, create| {
             let file = OpenOptions::new().read(true).write(true).create(create).open(path);
             let file = file.map_err(LedgerError::io("open", path))?;
-            FileBackend::new(file).map_err(LedgerError::database("open", path))
+            Ok::<_, LedgerError>(FileBackend::new(file))
         };
         let database = open(&path, false)?;
         let mark = open(&mark_path, true)?;
@@ -195,7 +195,7 @@ impl Ledger {
 fn create_ledger_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
     let file = tempfile::NamedTempFile::new_in(state_dir).map_err(LedgerError::io("write in", state_dir))?;
     let clone = file.reopen().map_err(LedgerError::io("open", file.path()))?;
-    let backend = FileBackend::new(clone).map_err(LedgerError::database("open", path))?;
+    let backend = FileBackend::new(clone);
     let database = OpenDatabase::open(backend, path)?;
     write_founding(&database, path, key)?;
     drop(database);

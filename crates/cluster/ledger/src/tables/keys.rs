@@ -72,7 +72,7 @@ impl LedgerKeys {
                 let Some(table) = optional_table(transaction.open_table(KEY_CHANGES))? else {
                     return Ok(None);
                 };
-                Ok(table.get(())?)
+                Ok(table.get_owned(())?)
             };
             let Some(row) = read_row().map_err(LedgerError::database("read", path))? else {
                 return Ok(Self { founder, chain: KeyChain::default() });

@@ -39,7 +39,10 @@ use crate::{
 const HEAD_BYTES_MAX: usize = 512;
 
 type Key16 = &'static [u8; 16];
-pub(crate) type OutcomeRows<'a> = Range<'a, (Key16, &'static [u8; 32]), &'static [u8]>;
+type OutcomeKey = (Key16, &'static [u8; 32]);
+pub(crate) type OutcomeRows<'a> = Range<'a, OutcomeKey, &'static [u8]>;
+/// These rows keep their transaction open.
+pub(crate) type OwnedOutcomeRows = redb::OwnedRange<OutcomeKey, &'static [u8]>;
 
 /// An entry as it is stored.
 pub(crate) struct StoredEntry {
@@ -363,8 +366,8 @@ impl Snapshot {
         Ok(stored.saturating_add(packed * (BLOCK_ENTRIES - 2)))
     }
 
-    pub(crate) fn outcome_rows(&self, job: JobId) -> Result<OutcomeRows<'static>, LedgerError> {
-        self.read(|| self.outcomes.range(rows_of(&job)))
+    pub(crate) fn outcome_rows(&self, job: JobId) -> Result<OwnedOutcomeRows, LedgerError> {
+        self.read(|| self.outcomes.range_owned(rows_of(&job)))
     }
 
     /// Returns the total size of a job's short outcomes.
@@ -380,8 +383,8 @@ impl Snapshot {
         self.read(|| Ok(self.outcomes.get((&job.0, &digest.0))?.map(|row| row.value().to_vec())))
     }
 
-    pub(crate) fn all_outcome_rows(&self) -> Result<OutcomeRows<'static>, LedgerError> {
-        self.read(|| self.outcomes.range::<(&[u8; 16], &[u8; 32])>(..))
+    pub(crate) fn all_outcome_rows(&self) -> Result<OutcomeRows<'_>, LedgerError> {
+        self.read(|| self.outcomes.range(..))
     }
 
     /// Returns the root of the first `size` entries.

@@ -8,7 +8,7 @@ use std::{
 };
 
 use ledger::{AttachedFiles, Ledger, LedgerError, LedgerStorage};
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 use wire::identity::SecretKey;
 
 use crate::fixtures::key;
@@ -69,17 +69,17 @@ struct DiskFile {
 }
 
 impl DiskFile {
-    fn with<T>(&self, work: impl FnOnce(&mut FakeDisk) -> io::Result<T>) -> io::Result<T> {
-        work(&mut self.disk.lock().expect("no test panics while it holds the disk"))
+    fn with<T>(&self, work: impl FnOnce(&mut FakeDisk) -> io::Result<T>) -> Result<T, BackendError> {
+        Ok(work(&mut self.disk.lock().expect("no test panics while it holds the disk"))?)
     }
 }
 
 impl StorageBackend for DiskFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.with(|disk| Ok(disk.files[self.file].len() as u64))
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.with(|disk| {
             let start = usize::try_from(offset).map_err(io::Error::other)?;
             let end = start.checked_add(out.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
@@ -88,16 +88,16 @@ impl StorageBackend for DiskFile {
         })
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
         self.with(|disk| disk.apply(DiskOperation::SetLength { file: self.file, length }))
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.with(|disk| disk.apply(DiskOperation::Sync { file: self.file }))
     }
 
-    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), BackendError> {
         let offset = usize::try_from(offset).map_err(io::Error::other)?;
         self.with(|disk| disk.apply(DiskOperation::Write { file: self.file, offset, bytes: bytes.to_vec() }))
     }

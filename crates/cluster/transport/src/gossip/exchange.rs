@@ -3,7 +3,7 @@
 //! The side that opens the stream sends its version, and the other side answers with its own. The side with the higher
 //! version then sends its roster.
 
-use std::{convert::Infallible, future::pending, time::Duration};
+use std::{future::pending, time::Duration};
 
 use tokio::time::{sleep, timeout};
 use tracing::debug;
@@ -61,7 +61,7 @@ pub async fn answer(connection: &Connection, mut stream: Stream, roster: &KnownR
 /// Offers the roster to the watch or client on `connection`, now and after every change.
 ///
 /// The first offer has no timeout, so a node that does not know rosters costs one idle stream.
-pub async fn offer(connection: &Connection, roster: &KnownRoster) -> Infallible {
+pub async fn offer(connection: &Connection, roster: &KnownRoster) -> ! {
     let mut changes = roster.subscribe();
     loop {
         let has_roster = changes.borrow_and_update().is_some();
@@ -73,7 +73,7 @@ pub async fn offer(connection: &Connection, roster: &KnownRoster) -> Infallible 
         }
         if changes.changed().await.is_err() {
             // Unreachable, because `roster` holds the sender.
-            return pending().await;
+            pending::<()>().await;
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Asks the peers that a node remembers for the roster, while it finds no leader.
 
-use std::{convert::Infallible, time::Duration};
+use std::time::Duration;
 
 use tokio::{
     sync::mpsc,
@@ -80,7 +80,7 @@ pub(crate) struct Seeker {
 impl Seeker {
     /// Asks the spares of the roster in a random order, and sends the address of each that is now a coordinator to `found`.
     /// It pauses as soon as one answers, so a node usually asks one spare, and holds a connection to none.
-    pub(crate) async fn seek(self, found: mpsc::Sender<String>) -> Infallible {
+    pub(crate) async fn seek(self, found: mpsc::Sender<String>) -> ! {
         let mut pause = Backoff::between_ms(PAUSE_MS_MIN, PAUSE_MS_MAX);
         let mut questions = JoinSet::new();
         let mut unasked: Vec<String> = Vec::new();

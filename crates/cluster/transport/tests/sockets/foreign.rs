@@ -10,7 +10,7 @@ use rustls::{
         AlwaysResolvesClientRawPublicKeys,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    crypto::ring,
+    crypto::{CryptoProvider, ring},
     pki_types::{CertificateDer, PrivatePkcs8KeyDer, ServerName, UnixTime},
     server::AlwaysResolvesServerRawPublicKeys,
     sign::{CertifiedKey, Signer, SigningKey},
@@ -39,9 +39,14 @@ fn certified(key: &SecretKey) -> Arc<CertifiedKey> {
     Arc::new(CertifiedKey::new(vec![spki(key.node_id())], signer))
 }
 
+#[expect(deprecated, reason = "the nodes under test use it")]
+fn crypto_provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
+
 /// Returns a server that presents `key` and supports only `alpn`.
 pub(crate) fn server(key: &SecretKey, alpn: &[u8]) -> Endpoint {
-    let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut tls = rustls::ServerConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("TLS 1.3")
         .with_no_client_auth()
@@ -61,7 +66,7 @@ pub(crate) enum ClientKey<'a> {
 
 /// Returns a client endpoint that uses `alpn`, presents `shown` and accepts every server.
 pub(crate) fn client(alpn: &[u8], shown: &ClientKey<'_>) -> Endpoint {
-    let builder = rustls::ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let builder = rustls::ClientConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("TLS 1.3")
         .dangerous()

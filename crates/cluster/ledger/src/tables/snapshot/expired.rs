@@ -2,6 +2,7 @@
 
 use std::{ops::Range, sync::Arc};
 
+use redb::ReadableTable;
 use wire::{
     expiry::ExpiredEntries,
     merkle::{NodeStore, TreeRoot, audit_path},

@@ -20,10 +20,7 @@ mod keeper;
 mod weighted_product;
 mod witness;
 
-use std::{
-    convert::Infallible,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use arithmetic::{
     control::{Cancelled, Control},
@@ -85,7 +82,7 @@ impl ChainKeeping {
     /// Runs `evaluate` as a dry run. If a witness is kept, the run gets a keeper of its own, and so notes each chain with the
     /// pieces that the task's keeper will ask for.
     pub(super) fn foresee(self, run: &DryRun, evaluate: impl FnOnce() -> u128) -> u128 {
-        let Ok((end, _)) = self.compute(run.control(), || Ok::<_, Infallible>(evaluate()));
+        let Ok((end, _)) = self.compute(run.control(), || Ok::<_, !>(evaluate()));
         end
     }
 }

@@ -44,7 +44,6 @@ pub(super) fn weighted_product<T: Clone, E>(
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
 
     use super::*;
     use crate::kinds::rng::ChallengeRng;
@@ -59,7 +58,7 @@ mod tests {
             let mut used = 0;
             let product = weighted_product(&factors, &weights, 0, |left, right| {
                 used += 1;
-                Ok::<_, Infallible>(left + right)
+                Ok::<_, !>(left + right)
             });
             let expected = factors.iter().zip(&weights).map(|(factor, weight)| factor * u128::from(*weight));
             assert_eq!(product, Ok(expected.sum()));
