@@ -381,6 +381,19 @@ fn npm_and_its_tools_are_installed_once_and_a_failure_stops_the_tests() {
 }
 
 #[test]
+fn tint_is_installed_only_for_a_node_that_is_new_enough() {
+    let machine = StubMachine::new(0).has("npm", "exit 0").has("node", "echo v24.9.0");
+    fs::create_dir(machine.folder.path().join("tint")).unwrap();
+    let result = machine.setup("tint");
+    assert!(!result.succeeded && result.stderr.contains("node is version 24.9.0"), "{result:?}");
+    assert!(!machine.log().contains("npm install"));
+
+    let machine = machine.has("node", "echo v26.0.0");
+    assert!(machine.setup("tint").succeeded);
+    assert!(machine.log().contains("npm install"));
+}
+
+#[test]
 fn packaged_gmp_is_installed_only_if_it_is_new_enough_and_needs_no_prompt() {
     let installed = "apt-get install -y --no-install-recommends libgmp-dev libmpfr-dev\n";
     for (user, version, log) in [
