@@ -84,7 +84,7 @@ impl BenchCluster {
             // The request may fail while the group is being founded.
             let Ok(output) = run(&mut self.client(&["members", "--json"])) else { continue };
             let output: Value = serde_json::from_slice(&output)?;
-            let members = output.as_array().map(Vec::as_slice).unwrap_or_default();
+            let members = output.as_array().map_or_default(Vec::as_slice);
             if members.iter().filter(|member| member["votes"] == true).count() == number {
                 return Ok(());
             }

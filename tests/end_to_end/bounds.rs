@@ -31,7 +31,7 @@ fn start(cluster: &Cluster, name: &str, statements: &[&str], keys: &str) {
 fn progress(cluster: &Cluster, name: &str) -> Value {
     let jobs: Vec<Value> =
         serde_json::from_slice(&cluster.run_client(&["status", "--json"]).stdout).expect("JSON");
-    jobs.iter().find(|job| job["name"] == name).map(|job| job["progress"].clone()).unwrap_or_default()
+    jobs.iter().find(|job| job["name"] == name).map_or_default(|job| job["progress"].clone())
 }
 
 /// Writes the results to the folder of the job's name, and returns the first bound.

@@ -135,7 +135,7 @@ impl CoordinatorGroup {
     pub fn serve(&mut self, number: usize, more: &[&str]) {
         if number == self.members.len() {
             let wire = self.is_slow.then(|| SlowWire::new(Arc::clone(&self.partition)));
-            let address = wire.as_ref().map(SlowWire::address).unwrap_or_default();
+            let address = wire.as_ref().map_or_default(SlowWire::address);
             let listen = "127.0.0.1:0".to_owned();
             self.members.push(GroupProcess { address, listen, wire, process: None, port: None });
         }

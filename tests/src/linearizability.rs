@@ -132,7 +132,7 @@ impl fmt::Display for NotLinearizable {
         for (title, operations) in [
             ("after", self.earlier.as_slice()),
             ("no order explains", self.unexplained.as_slice()),
-            ("before", self.lowest_later.as_deref().map(std::slice::from_ref).unwrap_or_default()),
+            ("before", self.lowest_later.as_deref().map_or_default(std::slice::from_ref)),
         ] {
             writeln!(formatter, "{title}")?;
             operations.iter().try_for_each(|operation| writeln!(formatter, "  {operation:?}"))?;

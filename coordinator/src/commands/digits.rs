@@ -60,7 +60,7 @@ pub(super) fn usage_tip(error: &clap::Error, words: &[&str]) -> Option<String> {
     });
     let constant =
         || words.iter().filter(|word| parse_decimals(word).is_err()).find_map(|word| constant_in(word));
-    let culprit = error.get(ContextKind::InvalidArg).map(ToString::to_string).unwrap_or_default();
+    let culprit = error.get(ContextKind::InvalidArg).map_or_default(ToString::to_string);
     let is_known = |flag: &str| command == "ask" && flag == "--digits";
     let has_precision_flag = words.iter().any(|word| PRECISION_FLAGS.contains(word) && !is_known(word));
     let constant = match (error.kind(), command) {

@@ -14,7 +14,7 @@ pub(super) fn run(arguments: &Example) -> Result<ExitCode, CommandError> {
     let Some(name) = &arguments.name else {
         for (file, text) in FILES {
             if let Some(name) = file.strip_suffix(".toml") {
-                println!("{name:<24}{}", JobSpec::parse(text).map(|job| job.description).unwrap_or_default());
+                println!("{name:<24}{}", JobSpec::parse(text).map_or_default(|job| job.description));
             }
         }
         eprintln!("run one: coordinator submit NAME; print one, to change it: coordinator example NAME");

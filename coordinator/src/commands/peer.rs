@@ -49,8 +49,7 @@ pub(super) async fn run(arguments: PeerArgs) -> Result<ExitCode, CommandError> {
         is_attached: server.attached,
         state_dir_flag: state
             .state_dir
-            .map(|dir| format!(" --state-dir {}", quoted(&dir.to_string_lossy())))
-            .unwrap_or_default(),
+            .map_or_default(|dir| format!(" --state-dir {}", quoted(&dir.to_string_lossy()))),
     };
     let start = PeerStart { state_dir, token: join.as_deref().map(read_token), is_alone: alone };
     peer::run(start, settings, launch).await

@@ -126,7 +126,7 @@ fn print_machines(heading: &str, machines: &[KeptMachine]) {
         println!("{heading}");
     }
     for KeptMachine { name, address, reached } in machines {
-        let name = name.as_ref().map(|name| format!("{name} at ")).unwrap_or_default();
+        let name = name.as_ref().map_or_default(|name| format!("{name} at "));
         println!("  {name}{address}{}", if *reached { "" } else { " (away)" });
     }
 }

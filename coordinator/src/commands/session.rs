@@ -101,7 +101,7 @@ pub(super) async fn note_lack_of_workers(client: &Client, quorum: u32) {
 
 /// Prints that an embedded cluster is starting, and why.
 pub(super) fn announce_embedded(reason: Option<&str>, workers: &str) {
-    let reason = reason.map(|reason| format!("{reason}: ")).unwrap_or_default();
+    let reason = reason.map_or_default(|reason| format!("{reason}: "));
     eprintln!("{reason}starting an embedded cluster of {workers}");
 }
 

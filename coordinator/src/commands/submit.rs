@@ -260,7 +260,7 @@ async fn run_on(
         (None, _) if on_interrupt == OnInterrupt::Detach => detach(target, id, &name).await,
         (None, _) if follower.has_bound() => {
             // The embedded cluster is about to take with it what the search has settled.
-            Box::pin(follower.follow(Client::connect(target).await?)).await?;
+            let _status_of_job = Box::pin(follower.follow(Client::connect(target).await?)).await?;
             Ok(JobEnd::unfinished(INTERRUPTED))
         }
         (None, _) => Err(CommandError::Interrupted),

@@ -16,7 +16,7 @@ pub(super) fn record(health: &mut Health, away: Vec<Member>, roster: &KnownRoste
             continue;
         }
         let votes = entry.as_ref().map_or(member.votes, |entry| entry.role == PeerRole::Voter);
-        let name = entry.map(|entry| entry.name).unwrap_or_default();
+        let name = entry.map_or_default(|entry| entry.name);
         if votes {
             health.awaited_voters.push(machine_title(&name, &member.address));
         }

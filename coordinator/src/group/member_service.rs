@@ -187,7 +187,7 @@ impl MemberService {
             return refuse(&connection, control, HelloRejection::of(&error)).await;
         }
         connection.allow_streams(REQUESTS_MAX);
-        let coordinators = self.group().map(|group| group.views().now().addresses()).unwrap_or_default();
+        let coordinators = self.group().map_or_default(|group| group.views().now().addresses());
         let welcome =
             Welcome::Accepted { operator: String::new(), heartbeat_ms: 0, coordinators, knows_pauses: true };
         if control.writer.send(&welcome).await.is_err() {
@@ -686,7 +686,7 @@ impl MemberGroup for MemberService {
     }
 
     fn entry_level(&self) -> Option<u32> {
-        let others = self.group().map(|group| other_members(&group)).unwrap_or_default();
+        let others = self.group().map_or_default(|group| other_members(&group));
         let levels = self.entry_levels.borrow();
         others.iter().try_fold(ENTRY_LEVEL, |lowest, member| Some(lowest.min(*levels.get(&member.number)?)))
     }

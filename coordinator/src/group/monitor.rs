@@ -216,7 +216,7 @@ async fn measure_disk(service: &MemberService, state_dir: &Path, reusable_bytes:
         });
         let disk;
         (disk, keeper) = measured.await.unwrap_or_default();
-        let others = service.group().map(|group| other_members(&group)).unwrap_or_default();
+        let others = service.group().map_or_default(|group| other_members(&group));
         let mut disks = service.health.borrow().member_disks.clone();
         disks.retain(|address, _| others.iter().any(|member| member.votes && member.address == *address));
         let own = disk.map(|disk| (service.address(), disk));

@@ -84,7 +84,7 @@ async fn call_others(target: &Target, voters: Vec<MemberStatus>, own: u64, roste
         }
     }
     let title = |voter: &MemberStatus| {
-        let name = roster.member(voter.number).map(|entry| entry.name).unwrap_or_default();
+        let name = roster.member(voter.number).map_or_default(|entry| entry.name);
         machine_title(&name, &voter.address) + if voter.number == own { " (this machine)" } else { "" }
     };
     let mut titles: Vec<String> = silent.iter().map(title).collect();

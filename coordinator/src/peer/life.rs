@@ -344,8 +344,7 @@ impl RunningPeer {
             self.members.clone()
         };
         let given = if given.is_empty() { state.addresses.clone() } else { given };
-        let remembered =
-            format!("{},{}", token.map(|token| token.address).unwrap_or_default(), state.addresses);
+        let remembered = format!("{},{}", token.map_or_default(|token| token.address), state.addresses);
         let spreading = gossip::spread(own_key.clone(), self.address.clone(), self.roster.clone(), config);
         (
             events,
@@ -619,8 +618,7 @@ impl RunningPeer {
         let Some(own) = entries.iter().find(|entry| entry.key == own_key) else { return };
         let earlier = self.role.replace(own.role);
         if earlier != Some(own.role) {
-            let reason =
-                own.last_change.as_ref().map(|change| format!(": {}", change.reason)).unwrap_or_default();
+            let reason = own.last_change.as_ref().map_or_default(|change| format!(": {}", change.reason));
             println!("this peer is a {}{reason}", own.role.name());
         }
         // A cluster with members that are no peers has other workers too.

@@ -176,7 +176,7 @@ pub(crate) async fn serve(
 }
 
 fn expiry_status(shared: &ServerContext) -> ExpiryStatus {
-    shared.group.as_ref().map(|group| group.health().expiry).unwrap_or_default()
+    shared.group.as_ref().map_or_default(|group| group.health().expiry)
 }
 
 /// Makes sure that the client is told of an expiry, and not of an absent job or a broken stream.
@@ -323,7 +323,7 @@ async fn handle_request(
             Response::Done
         }
         Request::Members => {
-            Response::Members(shared.group.as_ref().map(|others| others.members()).unwrap_or_default())
+            Response::Members(shared.group.as_ref().map_or_default(|others| others.members()))
         }
         Request::Peers => {
             let Some(others) = shared.group.clone() else {
@@ -530,7 +530,7 @@ async fn send_list<T: Serialize>(
 }
 
 fn health(shared: &ServerContext) -> Health {
-    let measured = shared.group.as_ref().map(|others| others.health()).unwrap_or_default();
+    let measured = shared.group.as_ref().map_or_default(|others| others.health());
     Health { connected_workers: (!shared.read_only).then(|| shared.worker_releases.total()), ..measured }
 }
 

@@ -184,7 +184,7 @@ impl ServerContext {
             arrivals: Arc::default(),
             keep_bytes: options.keep_bytes,
             followers: Arc::new(history::FollowerReleases::new(group.clone())),
-            room: group.as_ref().map(|group| group.room().clone()).unwrap_or_default(),
+            room: group.as_ref().map_or_default(|group| group.room().clone()),
             group,
             read_only: false,
             long_files: Arc::new(Semaphore::new(client_link::LONG_FILES_MAX)),

@@ -600,7 +600,7 @@ fn copy_snapshot(from: &RestartableCluster, to: &RestartableCluster) {
     let table = redb::TableDefinition::<&str, &[u8]>::new("state");
     let snapshots =
         redb::ReadableDatabase::begin_read(&from).expect("readable").open_table(table).expect("a table");
-    let snapshot = snapshots.get("last").expect("readable").expect("a snapshot");
+    let snapshot = snapshots.get_owned("last").expect("readable").expect("a snapshot");
     let transaction = to.begin_write().expect("writable");
     transaction.open_table(table).expect("a table").insert("last", snapshot.value()).expect("writable");
     transaction.commit().expect("writable");

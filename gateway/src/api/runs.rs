@@ -63,7 +63,7 @@ impl RunAnswer {
                 exit_code: run.exit().map(|(code, _)| code),
                 refused: run.refusal(),
                 limit: run.limit_key(),
-                output: run.exit().map(|(_, output)| BASE64.encode(output)).unwrap_or_default(),
+                output: run.exit().map_or_default(|(_, output)| BASE64.encode(output)),
                 files: run
                     .files()
                     .iter()

@@ -108,7 +108,7 @@ impl ClusterOutage {
         if let Some(retired @ CommandError::RetiredKey { .. }) = rejection {
             return Self::without_state(retired.to_string(), Vec::new(), Vec::new());
         }
-        let reason = rejection.map(|reason| format!(" ({reason})")).unwrap_or_default();
+        let reason = rejection.map_or_default(|reason| format!(" ({reason})"));
         let roster = target.ways_in.roster().newest();
         let peers: Vec<_> =
             roster.iter().flat_map(|known| &known.roster.entries).map(unreached_peer).collect();

@@ -214,12 +214,12 @@ impl ResultCache {
         let folder = self.folder_of(key);
         let fetching = tokio::spawn(async move {
             let outline = match key.depth {
-                ResultDepth::Outline => client.outline_into(key.job, &folder).await?,
+                ResultDepth::Outline => Box::pin(client.outline_into(key.job, &folder)).await?,
                 ResultDepth::Whole => None,
             };
             let (written, depth) = match outline {
                 Some(written) => (written, ResultDepth::Outline),
-                None => (client.results_into(key.job, &folder).await?, ResultDepth::Whole),
+                None => (Box::pin(client.results_into(key.job, &folder)).await?, ResultDepth::Whole),
             };
             let screening = written.assessment.as_deref().and_then(ScreeningSummary::of).map(Arc::new);
             Ok(CachedResult {

@@ -119,7 +119,7 @@ impl RunFeeds {
     fn feed_of(&self, job: JobId) -> Arc<Mutex<RunFeed>> {
         let mut feeds = lock(&self.feeds);
         let known = feeds.iter().position(|(known, _)| *known == job).and_then(|at| feeds.remove(at));
-        let feed = known.map(|(_, feed)| feed).unwrap_or_default();
+        let feed = known.map_or_default(|(_, feed)| feed);
         let mut total_bytes = 0;
         feeds.retain(|(_, feed)| {
             total_bytes += lock(feed).memory_bytes();

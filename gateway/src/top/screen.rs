@@ -416,7 +416,7 @@ fn peers_table(
     rows_max: usize,
 ) -> ScreenTable {
     let term = members.iter().map(|member| member.term).max();
-    let term = term.map(|term| format!("; term {term}")).unwrap_or_default();
+    let term = term.map_or_default(|term| format!("; term {term}"));
     let cut = if peers.len() > rows_max { format!("; {rows_max} shown") } else { String::new() };
     let title = format!("{}{term}{cut}", peers_title(peers));
     // The screen may have room for only a few rows, so the spares without trouble come last.
@@ -448,7 +448,7 @@ fn peer_cells(peer: &PeerRow, members: &[MemberStatus]) -> Vec<(&'static str, St
         cells[last].1 = format!("{}; {}", peer.words.obstacle, cells[last].1);
     }
     let member = members.iter().find(|member| Some(member.number) == peer.member);
-    cells.insert(last, ("behind", member.map(|member| member.behind.to_string()).unwrap_or_default()));
+    cells.insert(last, ("behind", member.map_or_default(|member| member.behind.to_string())));
     cells
 }
 

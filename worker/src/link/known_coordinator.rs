@@ -48,7 +48,7 @@ pub(crate) async fn record_rosters(config: &WorkerConfig, roster: &KnownRoster) 
         }
         if changes.changed().await.is_err() {
             // Unreachable, because `roster` holds the sender.
-            return std::future::pending().await;
+            std::future::pending::<!>().await;
         }
     }
 }
@@ -79,7 +79,7 @@ pub(crate) async fn watch_ledger(
 ) -> ! {
     if !config.persistent {
         // The cluster ends with this worker, so there is no later ledger to compare.
-        return std::future::pending().await;
+        std::future::pending::<!>().await;
     }
     let mut has_warned = false;
     let mut head_due = Instant::now();

@@ -11,10 +11,10 @@ const PERIOD: Duration = Duration::from_secs(1);
 /// Offers each roster that the peer stores. Does nothing unless `state_dir` lies in a peer's.
 pub(super) async fn follow_roster(state_dir: &Path, roster: &KnownRoster) -> ! {
     let Some(peer_dir) = state_dir.parent().filter(|_| state_dir.ends_with(PEER_WORKER_DIR)) else {
-        return pending().await;
+        pending::<!>().await;
     };
     if !PeerState::dir(peer_dir).exists() {
-        return pending().await;
+        pending::<!>().await;
     }
     loop {
         let peer_dir = peer_dir.to_owned();

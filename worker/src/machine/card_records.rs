@@ -147,11 +147,7 @@ impl CardRecords {
     /// Returns the names of the card's variants, the fastest first. Empty if there is no record.
     #[must_use]
     pub fn variants(&self, card: &str) -> Vec<String> {
-        self.state()
-            .records
-            .get(&self.digest(&[card]))
-            .map(|record| record.variants.clone())
-            .unwrap_or_default()
+        self.state().records.get(&self.digest(&[card])).map_or_default(|record| record.variants.clone())
     }
 
     pub fn set_variants(&'static self, card: &str, variants: Vec<String>) {

@@ -20,7 +20,7 @@ impl QuarantineMark {
     pub(crate) fn open(config: &WorkerConfig) -> Self {
         let path = config.state_dir.join("quarantine");
         let code_folder = config.sandboxes.as_ref().and_then(|sandboxes| sandboxes.code_folder());
-        let code = code_folder.map(|folder| format!("{}\n", folder.display())).unwrap_or_default();
+        let code = code_folder.map_or_default(|folder| format!("{}\n", folder.display()));
         let shaders = if config.gpus.may_have_cards() { "shaders\n" } else { "" };
         Self { known: fs::read_to_string(&path).unwrap_or_default(), caches: code + shaders, path }
     }

@@ -136,7 +136,7 @@ pub struct StoreError {
 }
 
 fn failed_in(store: &BlobStore) -> impl FnOnce(io::Error) -> StoreError {
-    |source| StoreError { folder: store.directory().map(Path::to_owned).unwrap_or_default(), source }
+    |source| StoreError { folder: store.directory().map_or_default(Path::to_owned), source }
 }
 
 fn read_quorum(quorums: &BlobStore, task: &Digest) -> Option<u32> {

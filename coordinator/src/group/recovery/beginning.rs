@@ -52,7 +52,7 @@ impl<'s> Survivor<'s> {
         roster_file::load(state_dir, &roster);
         // Without a roster, only the members are told of the recovery.
         let _ = PeerState::read_roster(state_dir).map(|stored| roster.offer(stored));
-        let entries = roster.newest().map(|newest| newest.roster.entries.clone()).unwrap_or_default();
+        let entries = roster.newest().map_or_default(|newest| newest.roster.entries.clone());
         let mut others: BTreeSet<String> =
             addresses(&listed).map(|address| udp_of(address).to_owned()).collect();
         let mut members = BTreeMap::new();

@@ -25,7 +25,7 @@ pub(in crate::group) async fn prepare(service: Arc<dyn RotationHost>) -> Result<
     let rotation = service.rotation();
     let _turn = rotation.turn.lock().await;
     let members = committed_members(&*service).await.ok_or(RotationError::Unsettled)?;
-    let entries = service.roster().newest().map(|newest| newest.roster.entries.clone()).unwrap_or_default();
+    let entries = service.roster().newest().map_or_default(|newest| newest.roster.entries.clone());
     let group = service.group();
     if let Some(group) = &group {
         check_members(group, &members.revoked, &entries)?;
@@ -33,7 +33,7 @@ pub(in crate::group) async fn prepare(service: Arc<dyn RotationHost>) -> Result<
     }
     let key = identity::generate()?;
     rotation.store_next(&key).await?;
-    let mut change = KeyChange::new(&rotation.key, &key, group.as_ref().map(voters).unwrap_or_default());
+    let mut change = KeyChange::new(&rotation.key, &key, group.as_ref().map_or_default(voters));
     if let Some(group) = &group {
         rotation.offered.send_replace(Some(key));
         let collected = collect_approvals(&*service, group, &entries, &mut change).await;

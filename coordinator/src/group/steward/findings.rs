@@ -129,7 +129,7 @@ impl Census {
             let report = peer.and_then(|peer| peer.link.as_ref()).map(|link| link.report);
             let entry = RosterEntry {
                 key,
-                name: peer.map(|peer| peer.name.clone()).unwrap_or_default(),
+                name: peer.map_or_default(|peer| peer.name.clone()),
                 address: cut(address, TOKEN_ADDRESS_BYTES_MAX),
                 zone: observation.zone,
                 role: observation.role,

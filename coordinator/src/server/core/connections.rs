@@ -198,7 +198,7 @@ impl NodeConnections {
     /// Completes a worker's status with the figures of its connection.
     pub(super) fn complete_status(&self, worker: NodeId, status: WorkerStatus) -> WorkerStatus {
         let connected = self.worker(worker);
-        let traffic = connected.map(|connected| connected.connection.traffic()).unwrap_or_default();
+        let traffic = connected.map_or_default(|connected| connected.connection.traffic());
         WorkerStatus {
             memory_bytes: connected.and_then(|connected| connected.memory_bytes),
             load: connected.and_then(|connected| connected.load(&status)),

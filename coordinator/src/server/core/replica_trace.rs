@@ -189,7 +189,7 @@ impl Core {
         let plan =
             self.jobs.definition(job).map(JobDefinition::leased_plan).filter(|plan| task < plan.tasks());
         TaskReplicas {
-            summary: plan.map(|plan| plan.summary(task)).unwrap_or_default(),
+            summary: plan.map_or_default(|plan| plan.summary(task)),
             ..self.timeline.replicas(job, task, &|worker| self.state().name_of(&worker), self.clock.now_ms())
         }
     }

@@ -249,7 +249,7 @@ impl Core {
     /// Returns the current context for a job's report.
     pub(super) fn report_context(&self, id: JobId) -> Option<ReportContext> {
         let status = self.state().end_of(id).or_else(|| self.driver.machine().job(id).map(Job::state))?;
-        let idle_cards = self.jobs.get(id).map(|record| record.cards.causes()).unwrap_or_default();
+        let idle_cards = self.jobs.get(id).map_or_default(|record| record.cards.causes());
         Some(ReportContext {
             idle_cards,
             ..queries::report_context(self.state(), id, self.state().job(id)?, status)

@@ -113,7 +113,7 @@ impl Core {
             && let Some(busy) = self.state().job(job)
         {
             let subject = if workers == 1 { "worker is" } else { "workers are" };
-            let left = left_ms.map(|ms| format!(", {} left", format_estimate(ms))).unwrap_or_default();
+            let left = left_ms.map_or_default(|ms| format!(", {} left", format_estimate(ms)));
             progress.queued = true;
             progress.waiting =
                 (!takes_turns).then(|| format!("{workers} {subject} busy with `{}`{left}", busy.name));

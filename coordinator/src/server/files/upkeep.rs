@@ -131,7 +131,7 @@ impl FileKeeper {
         wanted.retain(|file| !running.contains(file));
         // The operator may have replaced a damaged file.
         let wanted = self.unsound(wanted).await;
-        let sources = sources.map(|sources| sources()).unwrap_or_default();
+        let sources = sources.map_or_default(|sources| sources());
         let restoration = self.restore(wanted, sources, RESPONSE_TIMEOUT).await;
         absences.warn(&(&restoration.missing & &missing.stored));
     }

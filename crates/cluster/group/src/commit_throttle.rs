@@ -49,6 +49,7 @@ impl<C: RaftTypeConfig> CommitThrottle<C> {
     ///
     /// # Errors
     /// Fails if `send` fails or the local disk fails.
+    #[expect(clippy::result_large_err, reason = "the error is openraft's")]
     pub async fn append(
         &mut self,
         mut request: AppendEntriesRequest<C>,

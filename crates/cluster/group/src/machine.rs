@@ -66,6 +66,7 @@ impl RaftMachine {
     }
 
     /// Applies and drains the buffered proposals, and appends the results to `results`.
+    #[expect(clippy::result_large_err, reason = "the error is openraft's")]
     async fn apply_buffered(
         &mut self,
         proposals: &mut Vec<Bytes>,

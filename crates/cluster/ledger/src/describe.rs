@@ -136,7 +136,7 @@ fn describe_objection(objection: &Objection) -> String {
     let Ballot { replica, worker, .. } = &objection.counted.ballot.ballot;
     let finding = Finding::from_bytes(&objection.finding);
     let difference = finding.as_ref().and_then(Finding::difference);
-    let difference = difference.map(|difference| format!(": {difference}")).unwrap_or_default();
+    let difference = difference.map_or_default(|difference| format!(": {difference}"));
     format!("objected    job {} task {}: worker {}{difference}", replica.job, replica.index, worker.short())
 }
 

@@ -69,7 +69,7 @@ impl SimRng {
 
     pub fn bytes(&mut self) -> [u8; 32] {
         let mut bytes = [0; 32];
-        for lane in bytes.chunks_exact_mut(8) {
+        for lane in bytes.as_chunks_mut::<8>().0 {
             lane.copy_from_slice(&self.0.draw().to_le_bytes());
         }
         bytes

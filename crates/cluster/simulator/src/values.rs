@@ -75,7 +75,7 @@ fn first_lane(digest: Digest) -> u64 {
 pub(crate) fn spread(number: u64, kind: u64) -> [u8; 32] {
     let mut bytes = [0; 32];
     let mut state = number ^ kind.wrapping_mul(0xd1b5_4a32_d192_ed03);
-    for lane in bytes.chunks_exact_mut(8) {
+    for lane in bytes.as_chunks_mut::<8>().0 {
         state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = state;
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -336,13 +336,13 @@ impl Timeline {
     /// Returns how fast a job advances. All replicas of a task count as one.
     #[must_use]
     pub fn job_rates(&self, job: JobId) -> Vec<WorkRate> {
-        self.jobs.get(&job).map(|job| job.meters.rates()).unwrap_or_default()
+        self.jobs.get(&job).map_or_default(|job| job.meters.rates())
     }
 
     /// Returns how fast a worker computes. Its audits do not count.
     #[must_use]
     pub fn worker_rates(&self, worker: NodeId) -> Vec<WorkRate> {
-        self.workers.0.get(&worker).map(|trace| trace.meters.rates()).unwrap_or_default()
+        self.workers.0.get(&worker).map_or_default(|trace| trace.meters.rates())
     }
 
     #[must_use]

@@ -30,7 +30,7 @@ pub(crate) fn needed_tcp(udp: &str) -> bool {
 
 /// Returns the words with which a message names the proxy, if there is one.
 pub(crate) fn route(proxy: Option<&str>) -> String {
-    proxy.map(|proxy| format!(" through the proxy at {proxy}")).unwrap_or_default()
+    proxy.map_or_default(|proxy| format!(" through the proxy at {proxy}"))
 }
 
 pub(crate) fn record_udp(udp: &str) {

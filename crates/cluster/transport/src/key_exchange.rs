@@ -49,7 +49,6 @@ impl KeyCaller {
     ///
     /// # Errors
     /// [`KeyExchangeError`].
-    #[must_use]
     pub fn call<'a>(
         &'a self,
         expected: NodeId,
@@ -66,7 +65,6 @@ impl KeyCaller {
     ///
     /// # Errors
     /// [`KeyExchangeError`].
-    #[must_use]
     pub fn changes<'a>(
         &'a self,
         shown: NodeId,

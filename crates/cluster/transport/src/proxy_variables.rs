@@ -20,8 +20,7 @@ impl ProxyVariables {
     /// Reads the variables through `value_of`. An empty variable counts as unset.
     pub fn read(value_of: impl Fn(&str) -> Option<String>) -> Self {
         let set = |name: &'static str| Some((name, value_of(name).filter(|value| !value.is_empty())?));
-        let exceptions =
-            EXCEPTION_NAMES.into_iter().find_map(set).map(|(_, value)| value).unwrap_or_default();
+        let exceptions = EXCEPTION_NAMES.into_iter().find_map(set).map_or_default(|(_, value)| value);
         Self { proxy: PROXY_NAMES.into_iter().find_map(set), exceptions }
     }
 

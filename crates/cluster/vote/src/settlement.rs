@@ -176,7 +176,7 @@ impl Settlement {
         self.clear_holders(task, tally);
         let decision = tally.decision();
         let dissenters: Vec<NodeId> =
-            decision.map(|decision| decision.corrections.keys().copied().collect()).unwrap_or_default();
+            decision.map_or_default(|decision| decision.corrections.keys().copied().collect());
         for worker in dissenters {
             set_correction(jobs, roster, task, &worker, Correction::Undelivered);
         }

@@ -68,7 +68,7 @@ impl Site {
     "this machine computes wrongly: the result of a {} failed its check{}, and so did its \
      retry; take the machine out of service and test its memory and CPU",
     site.name(),
-    prime.map(|prime| format!(" modulo the prime {prime}")).unwrap_or_default()
+    prime.map_or_default(|prime| format!(" modulo the prime {prime}"))
 )]
 pub struct HardwareFault {
     pub site: Site,

@@ -13,7 +13,7 @@ pub fn digits_to_bits(digits: u64, base: u128) -> u64 {
 
 /// Returns a `k` with `width 5^digits <= 2^k`.
 pub fn margin_bits(digits: u64, width: u64) -> u64 {
-    digits_to_bits(digits, LOG2_5) + u64::from(u64::BITS - width.leading_zeros())
+    digits_to_bits(digits, LOG2_5) + u64::from(width.bit_width())
 }
 
 /// The last eight decimals of a word, in ASCII. The lanes of one word are divided together, by multiplications that are

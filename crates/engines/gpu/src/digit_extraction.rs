@@ -99,7 +99,7 @@ impl TermSegment {
 
     fn to_bytes(self) -> Vec<u8> {
         // The kernel starts from the first three bits, and must square at least once.
-        let exponent_bits = (u64::BITS - self.exponent.leading_zeros()).max(4);
+        let exponent_bits = self.exponent.bit_width().max(4);
         let mut bytes = Vec::with_capacity(SEGMENT_WORDS * 4);
         bytes.extend(self.base.to_le_bytes());
         bytes.extend(self.exponent.to_le_bytes());

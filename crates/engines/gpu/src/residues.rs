@@ -249,7 +249,7 @@ impl GpuEngine {
             moduli: index(table.moduli),
         };
         let words = self.device.read_output(self.launch_series(&table, dispatch)?)?;
-        Ok(words.chunks_exact(SUM_WORDS).map(piece_of).collect())
+        Ok(words.as_chunks::<SUM_WORDS>().0.iter().map(|sum| piece_of(sum)).collect())
     }
 
     /// Compares one residue of an expression with the CPU's.

@@ -148,7 +148,7 @@ fn encoded(operands: &[WordOperands]) -> Vec<u8> {
     bytes
 }
 
-fn decoded(words: &[u32]) -> WordResults {
+fn decoded(words: &[u32; RESULTS_WORDS]) -> WordResults {
     let pair = |index: usize| {
         let at = |index: usize| u64::from(words.get(index).copied().unwrap_or_default());
         at(2 * index) | at(2 * index + 1) << 32
@@ -167,5 +167,5 @@ pub(super) fn on_gpu(device: &Device, operands: &[WordOperands]) -> Result<Vec<W
     let output_bytes = u64::from(count) * RESULTS_WORDS as u64 * 4;
     let workgroups = count.div_ceil(WORKGROUP_INVOCATIONS);
     let words = device.read_output(device.launch(kernel, &encoded(operands), output_bytes, workgroups)?)?;
-    Ok(words.chunks_exact(RESULTS_WORDS).map(decoded).collect())
+    Ok(words.as_chunks::<RESULTS_WORDS>().0.iter().map(decoded).collect())
 }

@@ -61,7 +61,7 @@ impl Size {
     /// The logarithm to base 2, rounded up.
     fn bits(self) -> u64 {
         match self {
-            Self::Value(value) => (u64::BITS - value.saturating_sub(1).leading_zeros()).into(),
+            Self::Value(value) => value.saturating_sub(1).bit_width().into(),
             Self::Bits(bits) => bits,
         }
     }

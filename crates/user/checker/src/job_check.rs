@@ -160,7 +160,7 @@ impl JobCheck {
         let Self { name, first_task, .. } = self;
         let tasks = with_commas(self.tasks);
         let plural = if self.tasks == 1 { "" } else { "s" };
-        let trial = self.trial.as_deref().map(Trial::to_text).unwrap_or_default();
+        let trial = self.trial.as_deref().map_or_default(Trial::to_text);
         let on = if self.trial.is_some() { "one thread" } else { "the CPU" };
         let less = if self.caveats.may_end_early { IF_DECIDED_EARLY } else { "" };
         let more = if self.caveats.may_grow { "; more if the workers need further scans" } else { "" };

@@ -46,7 +46,7 @@ impl TableSettings {
         if table == WORKER_TABLE {
             return Self { own: all, of_worker: Vec::new() };
         }
-        let chosen = subcommand.and_then(|name| command.find_subcommand(name)).map(of).unwrap_or_default();
+        let chosen = subcommand.and_then(|name| command.find_subcommand(name)).map_or_default(of);
         let worker_keys = worker_args::keys();
         let is_of_worker = |setting: &Setting| worker_keys.iter().any(|key| key == setting.key());
         let as_chosen = |setting: Setting| {
@@ -146,7 +146,7 @@ impl Setting {
     }
 
     fn example(&self) -> String {
-        self.default().map(|default| format!("; the default is `{default}`")).unwrap_or_default()
+        self.default().map_or_default(|default| format!("; the default is `{default}`"))
     }
 }
 

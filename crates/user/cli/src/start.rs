@@ -97,7 +97,7 @@ impl ExecutableInfo {
     /// Builds the complete clap command from the executable's own arguments `A` and the common ones.
     pub fn command<A: CommandFactory>(&self) -> Command {
         let command = CommonArgs::augment_args(A::command());
-        let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+        let examples = command.get_after_help().map_or_default(ToString::to_string);
         let command = command.after_help(format!("{}\n\n{examples}", exit::HELP));
         with_home_expansion(command.mut_arg("log", |arg| arg.default_value(self.log)))
     }

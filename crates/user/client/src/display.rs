@@ -152,7 +152,7 @@ fn refusal(progress: &JobProgress) -> Option<&str> {
 
 /// Returns a further line on what the running search has found, or nothing.
 fn search_line(progress: &JobProgress) -> String {
-    progress.search.as_ref().map(|search| format!("\n  {}", search.describe())).unwrap_or_default()
+    progress.search.as_ref().map_or_default(|search| format!("\n  {}", search.describe()))
 }
 
 fn describe(progress: &JobProgress) -> String {

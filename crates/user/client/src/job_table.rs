@@ -104,7 +104,7 @@ pub fn job_cells(job: &JobStatus) -> [String; 9] {
         } else {
             String::new()
         },
-        left_ms(job).map(format_duration).unwrap_or_default(),
+        left_ms(job).map_or_default(format_duration),
         format!("{}/{}", progress.accepted, progress.tasks.saturating_sub(progress.superfluous)),
         progress.disputes.to_string(),
         format_duration(job.age_ms),

@@ -867,7 +867,7 @@ impl Client {
     ) -> Result<results_folder::WrittenResults, CommandError> {
         let (stream, certificate) =
             self.result_and_certificate(job, None, ResultTiming::Now, BallotFiles::All).await?;
-        self.write_results(job, stream, Some(certificate), folder).await
+        Box::pin(self.write_results(job, stream, Some(certificate), folder)).await
     }
 
     /// Like [`Client::results_into`], but also takes a running job in which a search has a bound.
@@ -881,7 +881,7 @@ impl Client {
     ) -> Result<results_folder::WrittenResults, CommandError> {
         let (stream, certificate) =
             self.result_and_certificate(job, None, ResultTiming::Interim, BallotFiles::All).await?;
-        self.write_results(job, stream, Some(certificate), folder).await
+        Box::pin(self.write_results(job, stream, Some(certificate), folder)).await
     }
 
     /// Like [`Client::results_into`], but fetches no signed ballots: there is no certificate, the report lists no ballots,
@@ -902,7 +902,7 @@ impl Client {
             return Ok(None);
         };
         let stream = ResultStream::with_header(header, &self.connection(), stream).await?;
-        self.write_results(job, stream, None, folder).await.map(Some)
+        Box::pin(self.write_results(job, stream, None, folder)).await.map(Some)
     }
 
     async fn write_results(

@@ -602,7 +602,7 @@ fn move_aside(folder: &Path) -> std::io::Result<Option<PathBuf>> {
         fs::remove_dir(folder)?;
         return Ok(None);
     }
-    let name = folder.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = folder.file_name().map_or_default(|name| name.to_string_lossy().into_owned());
     let mut number = 1_u64;
     let aside = loop {
         let candidate = folder.with_file_name(format!("{name}.{number}"));

@@ -103,7 +103,7 @@ pub fn assessment_json(assessment: &dyn Assessment) -> Value {
 pub(crate) fn closing_text(written: &WrittenResults) -> String {
     let ending = GrowthReport::of(written).map(|growth| growth.sentence());
     let advice = ending.or_else(|| written.assessment.as_ref()?.advice()).or_else(|| way_on(written));
-    advice.map(|line| line + "\n").unwrap_or_default()
+    advice.map_or_default(|line| line + "\n")
 }
 
 /// Returns the file of the job that goes on from the bounds, if there are any.
@@ -240,9 +240,9 @@ pub fn printable(line: &str) -> String {
 
 /// Formats the conclusion, the value and its location. This is printed as soon as the value is written.
 pub(crate) fn answer_text(written: &WrittenResults) -> String {
-    let proof = written.assessment.as_deref().map(proof_text).unwrap_or_default();
+    let proof = written.assessment.as_deref().map_or_default(proof_text);
     let outputs = written.outputs.as_ref().map(|outputs| outputs.sentence(&written.folder.join(OUTPUTS_DIR)));
-    let outputs = outputs.map(|sentence| format!("\n{sentence}")).unwrap_or_default();
+    let outputs = outputs.map_or_default(|sentence| format!("\n{sentence}"));
     conclusion_text(&written.printed_conclusion()) + &proof + &value_text(written) + &outputs
 }
 

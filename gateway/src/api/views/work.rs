@@ -85,6 +85,6 @@ pub(in crate::api) async fn of_job(
     let ask = async { Ok(cluster.client().await?.job_work(job).await?) };
     Ok(Json(WorkAnswer {
         work: shared.job_work.get(job, Box::pin(ask)).await?,
-        rates: view.job(job).map(|status| status.rates.clone()).unwrap_or_default(),
+        rates: view.job(job).map_or_default(|status| status.rates.clone()),
     }))
 }

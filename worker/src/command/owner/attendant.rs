@@ -234,7 +234,7 @@ fn card_reports(gpus: &GpuPool) -> Vec<CardReport> {
         } else {
             CardState::Closed
         };
-        let model = identity.card.map(|card| card.model).unwrap_or_default();
+        let model = identity.card.map_or_default(|card| card.model);
         CardReport { card: identity.unit.to_string(), model, state }
     });
     reports.collect()

@@ -100,8 +100,7 @@ fn state_of(answer: &WorkerAnswer) -> WorkerState {
 impl<'w> WorkerStatus<'w> {
     fn of(worker: &'w FoundWorker) -> Self {
         let answer = inquiry::ask(worker);
-        let pause =
-            Signals::read(&worker.state_dir).map(|signals| signals.pause().current()).unwrap_or_default();
+        let pause = Signals::read(&worker.state_dir).map_or_default(|signals| signals.pause().current());
         let mut status = Self {
             state_dir: worker.state_dir.to_string_lossy(),
             peer_state_dir: worker.peer_dir.as_ref().map(|dir| dir.to_string_lossy()),
@@ -221,7 +220,7 @@ fn describe_task(task: &TaskActivity) -> String {
         return format!("{subject} (job {job}): waiting");
     }
     let unit = task.card.as_deref().unwrap_or("the cores");
-    let phase = task.phase.as_ref().map(|phase| format!(", {phase}")).unwrap_or_default();
+    let phase = task.phase.as_ref().map_or_default(|phase| format!(", {phase}"));
     format!("{subject} (job {job}): {}% on {unit}{phase}", task.progress_permille / 10)
 }
 

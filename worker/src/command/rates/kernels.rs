@@ -181,7 +181,7 @@ fn multiplications_of_first_term(task: &HexTerms, variant: Variant) -> Option<u3
     let components = || task.series.components.iter();
     let modulus = components().filter_map(|component| component.denominator(task.first_term)).max()?;
     let exponent = components().map(|component| task.exponent(component, task.first_term)).max()?;
-    let exponent_bits = u64::BITS - u64::try_from(exponent).unwrap_or(0).leading_zeros();
+    let exponent_bits = u64::try_from(exponent).unwrap_or(0).bit_width();
     Some(multiplications_per_term(variant, modulus, exponent_bits, FRACTION_BITS / u64::BITS))
 }
 

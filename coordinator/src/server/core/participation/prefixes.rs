@@ -111,7 +111,7 @@ impl Core {
                 backup: shard.backup.map(|backup| self.participant_name(backup)),
                 backup_key: shard.backup,
                 epoch: shard.epoch,
-                writes_per_second: rate.map(|rate| rate.per_second(self.clock.now_ms())).unwrap_or_default(),
+                writes_per_second: rate.map_or_default(|rate| rate.per_second(self.clock.now_ms())),
                 ..ownerless(shard.range)
             }
         };

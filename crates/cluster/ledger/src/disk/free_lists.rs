@@ -72,7 +72,7 @@ fn without_user_tables(header: &[u8]) -> Option<Vec<u8>> {
     let flags = prefix[FLAGS_OFFSET];
     let primary = usize::from(flags & FLAG_SECOND_SLOT_IS_PRIMARY);
     let (commit, stored_checksum) =
-        slots.chunks_exact(SLOT_BYTES).nth(primary)?.split_at(SLOT_CHECKSUM_OFFSET);
+        slots.as_chunks::<SLOT_BYTES>().0.get(primary)?.split_at(SLOT_CHECKSUM_OFFSET);
     if flags & FLAG_TWO_PHASE_COMMIT == 0 || checksum(commit) != stored_checksum {
         return None;
     }

@@ -214,7 +214,7 @@ impl SimRaft {
 
     /// Returns the newest configuration in the machine's log, which is empty if it has none.
     pub(super) fn configuration(&self, machine: usize) -> SimConfiguration {
-        self.last(machine).map(|last| self.entries[last].configuration).unwrap_or_default()
+        self.last(machine).map_or_default(|last| self.entries[last].configuration)
     }
 
     /// Returns whether `machine` runs the member that `configuration` has for it.

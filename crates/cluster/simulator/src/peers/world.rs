@@ -111,7 +111,7 @@ impl PeerWorld<'_> {
             format_args!("{} voters, replaced after {} ms", settings.voters, settings.replace_after_ms),
         );
         for (machine, plan) in machines.iter().enumerate() {
-            let zone = plan.zone.map(|zone| format!(" in zone {zone}")).unwrap_or_default();
+            let zone = plan.zone.map_or_default(|zone| format!(" in zone {zone}"));
             chronicle.tell(0, format_args!("m{machine} is a {:?}{zone}", plan.kind));
         }
     }
@@ -270,7 +270,7 @@ impl PeerWorld<'_> {
         }
         let SimCluster { site, raft, rng, chronicle, .. } = &mut self.cluster;
         let leader = raft.leader();
-        let configuration = leader.map(|leader| raft.configuration(leader)).unwrap_or_default();
+        let configuration = leader.map_or_default(|leader| raft.configuration(leader));
         let is_target = |machine: &usize| match (fault.kind, fault.target) {
             _ if site.machines[*machine].power != MachinePower::Running => false,
             (PeerFaultKind::Pin(_), _) if !site.machines[*machine].plan.kind.is_peer() => false,

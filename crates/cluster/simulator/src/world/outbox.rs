@@ -45,7 +45,7 @@ impl<D: SimDecider> World<D> {
             return;
         }
         // Draining preserves the buffer's allocation.
-        let ballots: Vec<_> = worker.outbox.ballots.drain(..).collect();
+        let ballots: Vec<_> = std::mem::take(&mut worker.outbox.ballots);
         let mut messages = std::mem::take(&mut worker.outbox.others);
         let Some(session) = worker.session else { return };
         if !ballots.is_empty() {

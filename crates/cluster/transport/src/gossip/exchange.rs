@@ -73,7 +73,7 @@ pub async fn offer(connection: &Connection, roster: &KnownRoster) -> ! {
         }
         if changes.changed().await.is_err() {
             // Unreachable, because `roster` holds the sender.
-            pending::<()>().await;
+            pending::<!>().await;
         }
     }
 }

@@ -26,7 +26,6 @@ impl RosterIntake {
     }
 
     /// Takes the offers on `connection` until it ends.
-    #[must_use]
     pub fn take_from<'a>(&'a self, connection: &'a Connection) -> BoxFuture<'a, ()> {
         task::boxed(async move {
             while let Ok(stream) = connection.accept_stream().await {

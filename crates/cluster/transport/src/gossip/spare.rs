@@ -35,7 +35,6 @@ pub fn listener_config(mut config: ListenerConfig) -> ListenerConfig {
 }
 
 /// Serves the roster until the future is dropped. Bind `listener` with [`listener_config`].
-#[must_use]
 pub fn serve(mut listener: Listener, roster: KnownRoster) -> task::BoxFuture<'static, ()> {
     task::boxed(async move {
         let mut visits = JoinSet::new();

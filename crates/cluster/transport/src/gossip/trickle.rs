@@ -51,7 +51,6 @@ impl Trickle {
 }
 
 /// Compares `roster` with those of the other peers in it, until the future is dropped. `key` is the peer's own.
-#[must_use]
 pub fn spread(
     key: SecretKey,
     own_address: String,

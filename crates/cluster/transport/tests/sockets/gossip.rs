@@ -128,7 +128,7 @@ fn entry(number: u8, address: &str, role: PeerRole) -> RosterEntry {
 
 /// Returns a roster whose first entry leads.
 fn signed_by(signer: &SecretKey, version: u64, entries: &[&RosterEntry]) -> SignedRoster {
-    let leader = entries.first().map(|entry| entry.address.clone()).unwrap_or_default();
+    let leader = entries.first().map_or_default(|entry| entry.address.clone());
     Roster { version, leader, entries: entries.iter().copied().cloned().collect() }.sign(signer)
 }
 

@@ -20,7 +20,7 @@ pub(crate) struct Durations {
 }
 
 fn rounded(time_ms: u64) -> u64 {
-    let dropped = (u64::BITS - time_ms.leading_zeros()).saturating_sub(SIGNIFICANT_BITS);
+    let dropped = time_ms.bit_width().saturating_sub(SIGNIFICANT_BITS);
     time_ms >> dropped << dropped
 }
 

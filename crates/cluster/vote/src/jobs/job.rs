@@ -554,7 +554,7 @@ impl Job {
     /// What a worker must be capable of for a task that has been opened.
     pub(crate) fn needs(&self, index: u64) -> Vec<Need> {
         let tasks = self.tasks.as_ref().filter(|_| index < self.task_count);
-        tasks.map(|tasks| tasks.terms(index).needs).unwrap_or_default()
+        tasks.map_or_default(|tasks| tasks.terms(index).needs)
     }
 
     /// Skips the `count` tasks that earlier leaders decided.

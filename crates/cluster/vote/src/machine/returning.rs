@@ -87,7 +87,7 @@ impl Machine {
     }
 
     pub(super) fn end_roll_call(&mut self) {
-        for id in self.roll_call.take().map(|roll_call| roll_call.jobs).unwrap_or_default() {
+        for id in self.roll_call.take().map_or_default(|roll_call| roll_call.jobs) {
             if let Some(job) = self.jobs.get_mut(&id) {
                 job.is_held = false;
             }

@@ -416,7 +416,7 @@ impl Machine {
     pub(super) fn retain_finished(&mut self, id: JobId) {
         self.schedule.remove(id, &self.jobs);
         for evicted in self.jobs.retain_finished(id) {
-            let late = self.jobs.get(&evicted).map(|job| job.late.clone()).unwrap_or_default();
+            let late = self.jobs.get(&evicted).map_or_default(|job| job.late.clone());
             for index in late {
                 self.cancel_outstanding(TaskKey { job: evicted, index });
             }

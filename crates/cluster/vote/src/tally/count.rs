@@ -135,7 +135,7 @@ impl Tally {
     /// The ballots of the digest with the most votes.
     fn leading_ballots(&self) -> Vec<&CastBallot> {
         let leading = self.digests().into_iter().max_by_key(|(_, agreeing)| *agreeing);
-        leading.map(|(digest, _)| self.ballots_for(&digest).collect()).unwrap_or_default()
+        leading.map_or_default(|(digest, _)| self.ballots_for(&digest).collect())
     }
 
     /// If the leading digest has the quorum but lacks spread, returns the axis, the values that its ballots

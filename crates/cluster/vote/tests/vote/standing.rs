@@ -26,7 +26,7 @@ fn id(cluster: &VoteCluster, number: usize) -> NodeId {
 }
 
 fn record_of(cluster: &VoteCluster, worker: NodeId) -> EngineRecord {
-    cluster.machine.standing(&worker).map(|standing| *standing.engine(Engine::Cpu)).unwrap_or_default()
+    cluster.machine.standing(&worker).map_or_default(|standing| *standing.engine(Engine::Cpu))
 }
 
 fn quarantined(cluster: &VoteCluster) -> Vec<(usize, NodeId, Engine, QuarantineReason)> {

@@ -43,14 +43,14 @@ impl Polars {
     }
 
     pub(super) fn of(&mut self, formula: &Formula, values: &Values, index: usize) -> Result<Polar> {
-        for earlier in self.known.len()..=index {
+        for (earlier, node) in formula.nodes[..=index].iter().enumerate().skip(self.known.len()) {
             let polar = values.get(earlier).ok().map(|value| {
                 let modulus = value.rough_modulus();
                 if !value.has_zero() {
                     return Polar { modulus, turn: upper(if value.is_real() { 0.0 } else { HALF_TURN }) };
                 }
                 // A constant need not follow from its operands off the path.
-                let by_rule = self.by_rule(&formula.nodes[earlier], values).filter(|_| !value.is_real());
+                let by_rule = self.by_rule(node, values).filter(|_| !value.is_real());
                 by_rule.unwrap_or(Polar { modulus, turn: infinity() })
             });
             self.known.push(polar);

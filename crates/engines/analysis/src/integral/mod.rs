@@ -342,7 +342,7 @@ impl Run<'_> {
                     // A single undefined point does no harm.
                     Err(_) if depth < 8 => None,
                     Err(failure) => Some(failure),
-                    Ok(_) => Some(failure).filter(|_| depth > UNBOUNDED_DEPTH_MAX),
+                    Ok(_) => (depth > UNBOUNDED_DEPTH_MAX).then_some(failure),
                 };
                 if let Some(failure) = failure {
                     return Err(self.places.near(self.host, &piece.span.point(SAMPLE), failure));

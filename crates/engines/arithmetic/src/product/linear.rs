@@ -81,7 +81,7 @@ impl<'n> Addend<'n> {
 
     /// An upper bound on the bit length of the magnitude.
     pub(crate) fn bits_max(&self) -> u64 {
-        let factor_bits = u64::BITS - self.times.saturating_sub(1).leading_zeros();
+        let factor_bits = self.times.saturating_sub(1).bit_width();
         if self.end == 0 { 0 } else { self.end.saturating_add_signed(self.up) + u64::from(factor_bits) }
     }
 

@@ -145,7 +145,7 @@ impl Modulus {
     #[inline]
     pub fn power(&self, base: u64, exponent: u64) -> u64 {
         let mut result = self.one;
-        for bit in (0..u64::BITS - exponent.leading_zeros()).rev() {
+        for bit in (0..exponent.bit_width()).rev() {
             result = self.product(result, result);
             if exponent >> bit & 1 == 1 {
                 result = self.product(result, base);

@@ -44,5 +44,5 @@ pub fn powers<const N: usize>(moduli: &[Modulus; N], bases: [u64; N], exponents:
 /// Returns the bit length of the largest exponent.
 #[inline]
 pub fn bit_length<const N: usize>(exponents: [u64; N]) -> u32 {
-    u64::BITS - exponents.into_iter().fold(0, |all, exponent| all | exponent).leading_zeros()
+    exponents.into_iter().fold(0, |all, exponent| all | exponent).bit_width()
 }

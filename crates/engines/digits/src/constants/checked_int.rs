@@ -637,7 +637,7 @@ impl<'c> ResidueChecks<'c> {
             return Ok(power);
         }
         let mut power = self.wrap(1);
-        for bit in (0..u64::BITS - exponent.leading_zeros()).rev() {
+        for bit in (0..exponent.bit_width()).rev() {
             power = self.square(Site::RadixConversion, &power)?;
             if exponent >> bit & 1 == 1 {
                 power = self.product(Site::RadixConversion, &power, &self.wrap(5))?;

@@ -138,7 +138,7 @@ impl TripleTree<'_, '_> {
 
     /// Loads the product from an earlier run's checkpoint.
     fn load(&self, from: u64, to: u64, columns: NeededColumns) -> Option<Matrix> {
-        let length = u64::from(u64::BITS - to.leading_zeros());
+        let length = u64::from(to.bit_width());
         let bits_max = (to - from).saturating_mul(length + 4).saturating_add(128);
         let limits = CheckpointLimits { bits_max, words_max: 0 };
         self.checkpointer.load(from..to, limits, self.checks, |loaded| {

@@ -294,7 +294,7 @@ impl BesselTree<'_, '_> {
 
     /// Loads the node for `from <= k < to` from an earlier run's checkpoint.
     fn load(&self, from: u64, to: u64, needs_p: bool) -> Option<BesselNode> {
-        let length = |value: u64| u64::from(u64::BITS - value.leading_zeros());
+        let length = |value: u64| u64::from(value.bit_width());
         let term = length(self.square) + 4 * length(to);
         let bits_max = (to - from).saturating_mul(term).saturating_add(128);
         let limits = CheckpointLimits { bits_max, words_max: 1 };

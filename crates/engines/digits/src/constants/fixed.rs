@@ -178,7 +178,7 @@ impl Reals<'_, '_> {
     /// `a` times a rational.
     pub(super) fn times(&self, a: &Fixed, numerator: i128, denominator: u64) -> Result<Fixed, Interrupted> {
         let mut value = self.checks.product(Site::Arithmetic, &a.value, &self.checks.wrap(numerator))?;
-        let length = i64::from(u128::BITS - numerator.unsigned_abs().leading_zeros());
+        let length = i64::from(numerator.unsigned_abs().bit_width());
         let mut error = scaled(a.error, length);
         if denominator != 1 {
             value = self.checks.quotient(Site::Arithmetic, &value, 0, &self.checks.wrap(denominator))?;

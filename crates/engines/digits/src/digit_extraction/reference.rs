@@ -65,7 +65,7 @@ fn truncated_quotient(exponent: i128, denominator: u64, limbs: usize) -> Vec<u64
 fn power_of_two(exponent: u64, modulus: u64) -> u64 {
     let modulus = u128::from(modulus);
     let mut power = 1 % modulus;
-    for bit_index in (0..u64::BITS - exponent.leading_zeros()).rev() {
+    for bit_index in (0..exponent.bit_width()).rev() {
         power = power * power % modulus;
         if exponent >> bit_index & 1 == 1 {
             power = power * 2 % modulus;

@@ -259,7 +259,7 @@ pub(crate) fn integer_bytes(value: i128, bytes: &mut Vec<u8>) {
     /// The encoded denominator: sign byte 0, length 1, magnitude 1.
     const ONE: [u8; 10] = [0, 1, 0, 0, 0, 0, 0, 0, 0, 1];
     let magnitude = value.unsigned_abs();
-    let length = (u128::BITS - magnitude.leading_zeros()).div_ceil(8);
+    let length = magnitude.bit_width().div_ceil(8);
     // A fixed-length copy compiles to a few stores. The magnitude's high zero bytes are truncated afterwards.
     let mut numerator = [0; 26];
     numerator[..2].copy_from_slice(&[b'X', u8::from(value < 0)]);

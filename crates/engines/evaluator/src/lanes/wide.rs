@@ -113,7 +113,7 @@ impl<const LIMBS: usize> SignedLimbs<LIMBS> {
         let exponent = exponent.fits(RegisterWidth::U32).then_some(exponent.0[0])?;
         let base = self.magnitude();
         let mut power = Self::of_i128(1).0;
-        for index in (0..u64::BITS - exponent.leading_zeros()).rev() {
+        for index in (0..exponent.bit_width()).rev() {
             power = multiply(power, power)?;
             if exponent >> index & 1 == 1 {
                 power = multiply(power, base)?;

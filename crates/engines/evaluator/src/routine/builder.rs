@@ -100,7 +100,7 @@ impl RoutineBuilder {
 
     /// Ends the innermost list, and returns it.
     pub(super) fn close(&mut self) -> Vec<Instruction> {
-        self.lists.pop().map(|list| list.code).unwrap_or_default()
+        self.lists.pop().map_or_default(|list| list.code)
     }
 
     /// Sets the innermost list aside.

@@ -231,5 +231,5 @@ impl From<TermValue> for StackValue {
 
 /// Returns the bit length of the magnitude.
 pub(crate) fn word_bits(word: i128) -> u32 {
-    i128::BITS - word.unsigned_abs().leading_zeros()
+    word.unsigned_abs().bit_width()
 }

@@ -179,7 +179,7 @@ pub fn fibonacci_modulo(n: i128, modulus: i128) -> Option<i128> {
 fn fibonacci<R: Ring>(ring: &R, n: u128) -> u128 {
     let mut next = ring.one();
     let mut value = ring.difference(next, next);
-    for bit in (0..u128::BITS - n.leading_zeros()).rev() {
+    for bit in (0..n.bit_width()).rev() {
         let even = ring.product(value, ring.difference(ring.sum(next, next), value));
         let odd = ring.sum(ring.product(value, value), ring.product(next, next));
         let is_set = n >> bit & 1 == 1;

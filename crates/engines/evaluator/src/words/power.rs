@@ -83,7 +83,7 @@ fn wide_powmod(base: u128, exponent: u128, modulus: u128) -> u128 {
     let form = odd.montgomery_form(base);
     let mut power = odd.one;
     let mut wrapped = 1_u128;
-    for bit in (0..u128::BITS - exponent.leading_zeros()).rev() {
+    for bit in (0..exponent.bit_width()).rev() {
         power = odd.product(power, power);
         wrapped = wrapped.wrapping_mul(wrapped);
         if exponent >> bit & 1 == 1 {

@@ -38,7 +38,7 @@ impl WideModulus {
     pub(super) fn power_of_two(value: u128, exponent: u128) -> u128 {
         let partial = Self::without_r_squared(value);
         let mut power = partial.one;
-        for bit in (0..u128::BITS - exponent.leading_zeros()).rev() {
+        for bit in (0..exponent.bit_width()).rev() {
             power = partial.product(power, power);
             power = partial.sum(power, select_unpredictable(exponent >> bit & 1 == 1, power, 0));
         }

@@ -100,7 +100,7 @@ impl Cluster {
         let mut sums = Vec::new();
         while task.first < positions && blocks.last().is_none_or(|block| block.end.is_none()) {
             task.last = (task.first + self.task_positions).min(positions) - 1;
-            let carried = blocks.last().map(|block| block.extras.carried.clone()).unwrap_or_default();
+            let carried = blocks.last().map_or_default(|block| block.extras.carried.clone());
             if request.summary.passes == ScanPasses::RunningSums {
                 assert_eq!(sums, carried, "both passes reach the same sums: {text}");
                 for block in self.run(&with_pass(&task, ScanPass::Terms)) {

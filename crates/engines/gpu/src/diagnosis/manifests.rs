@@ -94,8 +94,7 @@ fn searched_places(host: &DiagnosedHost) -> Vec<PathBuf> {
     if let Some(list) = REPLACING_VARIABLES.iter().find_map(|name| host.variable(name)) {
         return split(list);
     }
-    let at_home =
-        |folder: &str| host.variable("HOME").map(|home| format!("{home}/{folder}")).unwrap_or_default();
+    let at_home = |folder: &str| host.variable("HOME").map_or_default(|home| format!("{home}/{folder}"));
     let listed = |name: &str, default: &str| split(host.variable(name).unwrap_or(default));
     let bases = [
         listed("XDG_CONFIG_HOME", &at_home(".config")),

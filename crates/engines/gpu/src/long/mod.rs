@@ -74,7 +74,7 @@ impl LongCard for GpuCard {
         if product_words > 0 && device.check().is_ok() {
             self.memory = long.kernels.allocate(device, product_words, self.spare_bytes);
         }
-        self.memory.as_ref().map(|memory| memory.sizes.room).unwrap_or_default()
+        self.memory.as_ref().map_or_default(|memory| memory.sizes.room)
     }
 
     fn run(

@@ -34,7 +34,7 @@ impl Prime {
     }
 
     fn power(&self, base: u64, exponent: u64) -> u64 {
-        (0..u64::BITS - exponent.leading_zeros()).rev().fold(1, |power, bit| {
+        (0..exponent.bit_width()).rev().fold(1, |power, bit| {
             self.product(self.product(power, power), if exponent >> bit & 1 == 1 { base } else { 1 })
         })
     }

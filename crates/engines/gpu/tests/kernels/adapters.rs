@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
+use arithmetic::card::LongCard;
 use gpu::{GpuAdapter, GpuCard, GpuEngine, KernelFamily, Variant};
 
 /// Returns an engine for every adapter and variant. The tests share them, because a software adapter takes
@@ -14,7 +15,7 @@ pub(crate) fn engines() -> &'static [Arc<GpuEngine>] {
 }
 
 /// Returns a card for one computation.
-pub(crate) fn long_card(engine: &Arc<GpuEngine>, spare_bytes: u64) -> Box<GpuCard> {
+pub(crate) fn long_card(engine: &Arc<GpuEngine>, spare_bytes: u64) -> Box<dyn LongCard> {
     Box::new(GpuCard::new(Arc::clone(engine), spare_bytes))
 }
 

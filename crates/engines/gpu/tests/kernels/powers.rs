@@ -27,7 +27,7 @@ struct EngineCard(Arc<GpuEngine>);
 
 impl ChainCard for EngineCard {
     fn open(&self) -> Option<Box<dyn LongCard>> {
-        self.0.in_service().then(|| long_card(&self.0, u64::MAX) as Box<dyn LongCard>)
+        self.0.in_service().then(|| long_card(&self.0, u64::MAX))
     }
 
     fn spawn(&self, serve: Box<dyn FnOnce() + Send>) {

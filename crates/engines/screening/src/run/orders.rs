@@ -252,8 +252,7 @@ impl ScreeningState {
         let batch = tests.into_iter().find_map(|(index, test)| {
             let board = &self.boards[index];
             let next = test.next_round.filter(|_| self.selection.round.is_none());
-            let rounds =
-                next.map(|next| board.rounds_from(next, BATCH_ROUNDS_MAX, &self.units)).unwrap_or_default();
+            let rounds = next.map_or_default(|next| board.rounds_from(next, BATCH_ROUNDS_MAX, &self.units));
             if rounds.is_empty() {
                 let batch = self.batch_of(unit, index, vec![board.round_to_repeat()?])?;
                 return Some(RoundBatch { runs_max: u64::MAX, ..batch });

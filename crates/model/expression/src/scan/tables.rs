@@ -263,7 +263,7 @@ impl TableRead<'_> {
             (Form::Reduce { header, .. }, Some(copy @ Form::Reduce { header: copied, .. })) => {
                 (Some((header, copied)), [form.parts(), copy.parts()])
             }
-            (_, copy) => (None, [form.parts(), copy.map(Form::parts).unwrap_or_default()]),
+            (_, copy) => (None, [form.parts(), copy.map_or_default(Form::parts)]),
         };
         let [written, copied] = parts.map(|parts| forms_outside_limits(parts).filter_map(header_of));
         own.into_iter().chain(written.zip(copied)).collect()

@@ -64,8 +64,8 @@ fn form(form: &Form) -> String {
             format!("{}[{}: {}]", reducer.name(), header(ranges), shown(body))
         }
         Form::Limit(limit) => {
-            let first = limit.first.as_ref().map(shown).unwrap_or_default();
-            let end = limit.end.as_ref().map(shown).unwrap_or_default();
+            let first = limit.first.as_ref().map_or_default(shown);
+            let end = limit.end.as_ref().map_or_default(shown);
             let dots = if limit.includes_end { "..=" } else { ".." };
             format!("limit {}[{first}{dots}{end}: {}]", limit.kind.name(), shown(&limit.body))
         }
@@ -84,7 +84,7 @@ fn form(form: &Form) -> String {
 
 fn header(header: &Header) -> String {
     let ranges = header.variables.iter().map(|variable| {
-        let guard = variable.guard.as_ref().map(|guard| format!("if {}, ", shown(guard))).unwrap_or_default();
+        let guard = variable.guard.as_ref().map_or_default(|guard| format!("if {}, ", shown(guard)));
         let parts = list(&variable.values.parts());
         guard
             + &match &variable.values {

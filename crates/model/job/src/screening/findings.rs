@@ -154,15 +154,14 @@ impl UnitFindings {
             return format!("coordinator screen --job='{}'", path.replace('\'', r"'\''"));
         }
         let needs_peers = self.tests.iter().any(|known| known.test == test && known.needs_peers);
-        let memory =
-            self.gpu_memory_percent.map(|percent| format!(" --gpu-memory {percent}")).unwrap_or_default();
+        let memory = self.gpu_memory_percent.map_or_default(|percent| format!(" --gpu-memory {percent}"));
         let card = match self.identity.unit {
             Unit::Core(_) | Unit::Cpu => String::new(),
             // Alone, a card that repeats its error would pass.
             Unit::Gpu(_) if needs_peers => format!(" --gpu{memory}"),
             Unit::Gpu(number) => format!(" --gpu={number}{memory}"),
         };
-        let round = round.map(|round| format!(" --round {round}")).unwrap_or_default();
+        let round = round.map_or_default(|round| format!(" --round {round}"));
         format!("worker screen{card} --seed {} --test {test}{round}", self.seed)
     }
 

@@ -130,7 +130,7 @@ fn parse_workload(path: &str, job: &str, pieces: &str) -> Option<Workload> {
         (digests.len() <= PIECES_CACHED_MAX).then_some(digests)
     };
     let is_plain = path.len() <= TEXT_BYTES_MAX && !path.contains(char::is_control);
-    Some(Workload::new(path.to_owned(), list(job)?, &list(pieces)?)).filter(|_| is_plain)
+    is_plain.then_some(Workload::new(path.to_owned(), list(job)?, &list(pieces)?))
 }
 
 pub(crate) fn parse(text: &str) -> Result<ScreeningRoster, RosterFault> {

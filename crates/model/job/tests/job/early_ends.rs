@@ -149,7 +149,7 @@ fn viewed(plan: &Plan, tasks: &[u64], block_at: impl Fn(i128) -> ScannedBlock) -
     let mut view = SearchView::default();
     let add = |index: &u64| {
         view.add(&plan.task(*index).expect("a task"), &outcome(plan, *index, &block_at));
-        view.progress().map(wire::status::SearchProgress::describe).unwrap_or_default()
+        view.progress().map_or_default(wire::status::SearchProgress::describe)
     };
     tasks.iter().map(add).collect()
 }

@@ -340,7 +340,7 @@ proptest! {
         tasks in prop::option::of(1..300_u32),
     ) {
         let positions = (1 << bits) + more;
-        let keys = tasks.map(|tasks| format!("tasks = {tasks}")).unwrap_or_default();
+        let keys = tasks.map_or_default(|tasks| format!("tasks = {tasks}"));
         let line = format!("find n in -2^126 - 2^126..-2^126 - 2^126 + {positions}: n < 0");
         let plan = if tasks.is_some() { plan(&keys, &line) } else { ninth_plan(&line) };
         let mut next = 0;

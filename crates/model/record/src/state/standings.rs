@@ -215,7 +215,7 @@ impl Standings {
 
     #[must_use]
     pub fn quarantined_engines(&self, worker: &NodeId) -> QuarantinedEngines {
-        self.by_worker.get(worker).map(Standing::quarantined_engines).unwrap_or_default()
+        self.by_worker.get(worker).map_or_default(Standing::quarantined_engines)
     }
 
     /// Updates an engine's record with new evidence.

@@ -423,7 +423,7 @@ fn presumed_tasks(lines: &str) -> Vec<(usize, usize)> {
         let presumed = job.scenario.plan.presumed();
         job.extend(steps);
         let tasks_of = |plan: &Plan| (start..).map_while(|index| plan.task(index)).collect::<Vec<_>>();
-        let presumed = presumed.as_ref().map(tasks_of).unwrap_or_default();
+        let presumed = presumed.as_ref().map_or_default(tasks_of);
         let derived = tasks_of(&job.scenario.plan);
         let right = presumed.iter().zip(&derived).take_while(|(presumed, derived)| presumed == derived);
         counts.push((right.count(), derived.len()));

@@ -236,7 +236,7 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
             counted(found.stages as u64, "stage")
         ));
     }
-    let of_stage = verified.value_stage.map(|number| format!(" of stage {number}")).unwrap_or_default();
+    let of_stage = verified.value_stage.map_or_default(|number| format!(" of stage {number}"));
     match &verified.value {
         Some((path, Compared::Same { bytes, is_exact })) => {
             let layout = if *is_exact {

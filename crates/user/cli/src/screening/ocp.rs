@@ -50,7 +50,7 @@ pub(super) fn lines(findings: &ScreeningFindings, started: SystemTime) -> String
     lines.of_run("testRunStart", run_start(findings));
     lines.timestamp = timestamp(SystemTime::now().max(started));
     for machine in &findings.machines {
-        let name = machine.worker.as_ref().map(|worker| format!("{}: ", worker.name)).unwrap_or_default();
+        let name = machine.worker.as_ref().map_or_default(|worker| format!("{}: ", worker.name));
         if let Some(absence) = &machine.absence {
             lines.of_run("log", json!({ "severity": "ERROR", "message": format!("{name}{absence}") }));
         }

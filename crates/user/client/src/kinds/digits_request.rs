@@ -158,7 +158,7 @@ fn parse_scientific(whole: &str, rest: &str) -> Option<u64> {
 fn deserialize_decimals<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     let text = match Value::deserialize(deserializer)? {
         Value::String(text) => text,
-        other => other.as_f64().map(|number| number.to_string()).unwrap_or_default(),
+        other => other.as_f64().map_or_default(|number| number.to_string()),
     };
     parse_decimals(&text).map_err(D::Error::custom)
 }

@@ -137,13 +137,7 @@ impl ReportSums {
         self.dissenters.entry(worker).or_insert_with(|| DissenterReport {
             name: job.name_of(worker),
             worker: worker.to_string(),
-            operator: job
-                .context
-                .members
-                .workers
-                .get(&worker)
-                .map(|known| known.operator.clone())
-                .unwrap_or_default(),
+            operator: job.context.members.workers.get(&worker).map_or_default(|known| known.operator.clone()),
             dissents: 0,
             corrected: 0,
             equivocations: 0,

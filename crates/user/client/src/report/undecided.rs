@@ -36,8 +36,7 @@ impl Reporter {
                     .outcomes
                     .differences
                     .get(&index)
-                    .map(|location| format!(", first at {location}"))
-                    .unwrap_or_default();
+                    .map_or_default(|location| format!(", first at {location}"));
                 // Only numerical tasks have formulas.
                 let noun = if axis == Axis::Formula { "numbers" } else { "answers" };
                 format!("the {axis}s {one} and {other} give different {noun}{location}")

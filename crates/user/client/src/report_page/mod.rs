@@ -122,7 +122,7 @@ impl ResultPage<'_> {
         writeln!(
             out,
             "<p class=\"quiet\">Job {name}{}</p>",
-            self.date().map(|date| format!(", {date}")).unwrap_or_default()
+            self.date().map_or_default(|date| format!(", {date}"))
         )?;
         writeln!(out, "<h1>A result of Quorate</h1>")
     }
@@ -290,7 +290,7 @@ impl ResultPage<'_> {
             None => capitalised(&self.conclusion.sentence),
         };
         let version = env!("CARGO_PKG_VERSION");
-        let date = self.date().map(|date| format!(", {date}")).unwrap_or_default();
+        let date = self.date().map_or_default(|date| format!(", {date}"));
         let line = format!("{result}. Quorate {version}, job {job}, id {job_id}{date}.");
         writeln!(out, "<h2>How to cite it</h2>\n<blockquote>{}</blockquote>", Sentence(&line))
     }
@@ -345,8 +345,7 @@ impl ResultPage<'_> {
 fn write_lines(lines: &[ExcerptLine], out: &mut impl Write) -> io::Result<()> {
     writeln!(out, "<table>\n<tr><th>Question</th><th>Answer</th></tr>")?;
     for ExcerptLine { question, answer, note } in lines {
-        let note =
-            note.as_ref().map(|note| format!("<br><small>{}</small>", Sentence(note))).unwrap_or_default();
+        let note = note.as_ref().map_or_default(|note| format!("<br><small>{}</small>", Sentence(note)));
         write!(out, "<tr><td class=\"question\">{}</td>", Escaped(question))?;
         writeln!(out, "<td class=\"answer\">{}{note}</td></tr>", Escaped(answer))?;
     }

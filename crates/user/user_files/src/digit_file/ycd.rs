@@ -97,7 +97,7 @@ pub(super) fn read(
     if first.block > 0 {
         return Err(DigitFileError::YcdLaterBlock { block: first.block });
     }
-    let later = path.map(later_blocks).unwrap_or_default();
+    let later = path.map_or_default(later_blocks);
     let is_beyond_limit = first.total_decimals.unwrap_or(first.block_decimals) > DECIMALS_MAX
         || first.total_decimals.is_none() && later.contains_key(&(DECIMALS_MAX / first.block_decimals));
     if is_beyond_limit && sink.beginning_digits.is_none() {

@@ -221,8 +221,10 @@ impl Series<Complex> {
                 break;
             }
         }
-        let (error, count, peak) =
-            Some(best).filter(|_| !converges).ok_or_else(|| unclear(Words::SizeOpen))?;
+        if converges {
+            return Err(unclear(Words::SizeOpen));
+        }
+        let (error, count, peak) = best;
         Ok(Length {
             count,
             gained_bits: u32::try_from(-error).unwrap_or(0),

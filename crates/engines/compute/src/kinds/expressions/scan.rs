@@ -83,7 +83,7 @@ pub fn with_scan_checkpoints<T, E>(
     scan: impl FnOnce(ScanProgress, &mut dyn FnMut(&ScanProgress)) -> Result<T, E>,
 ) -> Result<T, E> {
     let mut checkpoints = control.checkpoints().map(|store| ScanCheckpoints::new(store, task, engine));
-    let resumed = checkpoints.as_ref().map(ScanCheckpoints::load).unwrap_or_default();
+    let resumed = checkpoints.as_ref().map_or_default(ScanCheckpoints::load);
     control.reach_position(resumed.positions);
     let mut save = |progress: &ScanProgress| {
         control.reach_position(progress.positions);

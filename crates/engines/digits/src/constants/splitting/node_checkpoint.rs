@@ -106,8 +106,8 @@ fn matches_recurrence(
 
 /// An upper bound on the bit length of the polynomial's values at indices below `to`.
 pub(super) fn bits_at_most(polynomial: &Polynomial, to: u64) -> u64 {
-    let length = |value: i128| u64::from(u128::BITS - value.unsigned_abs().leading_zeros());
-    let index = u64::from(u64::BITS - to.leading_zeros());
+    let length = |value: i128| u64::from(value.unsigned_abs().bit_width());
+    let index = u64::from(to.bit_width());
     let of_factor = |factor: &job::series::PolynomialFactor| {
         let largest = factor.coefficients.iter().map(|coefficient| length(*coefficient)).max().unwrap_or(0);
         (largest + u64::from(factor.degree()) * index + 4) * u64::from(factor.power)

@@ -295,8 +295,12 @@ impl<'a> LineRequests<'a> {
             let estimate = spent * u128::from(progress.points) / u128::from(progress.passed.max(1));
             let site = self.reducers.get(&begun.address)?.site;
             let estimated_units = u64::try_from(estimate).unwrap_or(u64::MAX);
-            return Some(Candidate { site, begun: *begun, progress: *progress, estimated_units })
-                .filter(|_| progress.passed > 1 || progress.turns > 1);
+            return (progress.passed > 1 || progress.turns > 1).then_some(Candidate {
+                site,
+                begun: *begun,
+                progress: *progress,
+                estimated_units,
+            });
         }
         None
     }

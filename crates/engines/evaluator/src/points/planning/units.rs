@@ -107,7 +107,7 @@ impl<'s> Probe<'s> {
     fn new(scan: &'s Scan, whole: &PointEvaluator<'s>, guess: u64) -> Result<Self, Cancelled> {
         let carried = match &scan.running {
             Some(running) => vec![Ok(FixedValue::Word(GUESSED_SUM)); running.sums.len()],
-            None => unless_refused(whole.starts())?.map(|(starts, _)| starts).unwrap_or_default(),
+            None => unless_refused(whole.starts())?.map_or_default(|(starts, _)| starts),
         };
         let sums = scan.running.iter().filter(|running| running.is_carried).flat_map(|running| &running.sums);
         Ok(Self {

@@ -347,7 +347,7 @@ impl fmt::Display for ClaimManifest {
         }
         self.numbers.iter().try_for_each(|number| write!(f, "{number}"))?;
         for SpotCheck { place, digits, line } in &self.spots {
-            writeln!(f, "spot {place} {digits}{}", line.map(|line| format!(" {line}")).unwrap_or_default())?;
+            writeln!(f, "spot {place} {digits}{}", line.map_or_default(|line| format!(" {line}")))?;
         }
         let Some(account) = &self.account else { return Ok(()) };
         for SkippedLines { reason, lines } in &account.skipped {

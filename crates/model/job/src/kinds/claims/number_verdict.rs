@@ -182,7 +182,7 @@ impl NumberVerdict {
             ClaimFinding::Departs { decimal } => Some(format!(
                 "has a number{} that differs from {constant} {}, and is either a wrong {constant} or another \
                  constant; verify that number alone, and name its constant with --constant",
-                self.lines.map(|lines| format!(" in {lines}")).unwrap_or_default(),
+                self.lines.map_or_default(|lines| format!(" in {lines}")),
                 decimal.map_or_else(
                     || "in its value".to_owned(),
                     |decimal| format!("at {} {}", self.radix.noun(), with_commas(decimal))
@@ -253,7 +253,7 @@ impl NumberVerdict {
             (ClaimFinding::WrongAt { decimal, claimed, computed, mistake }, _) => format!(
                 "wrong: the first wrong {digit} is {}: {subject} has {claimed}, where {constant} has {computed}{}",
                 with_commas(*decimal),
-                mistake.map(|mistake| format!("; {mistake}")).unwrap_or_default()
+                mistake.map_or_default(|mistake| format!("; {mistake}"))
             ),
             (ClaimFinding::WrongAfterHead, _) => format!(
                 "wrong: {subject} differs from {constant} between decimals {} and {decimals}",

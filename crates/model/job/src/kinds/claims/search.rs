@@ -116,7 +116,7 @@ impl ClaimSearch {
     /// Returns whether halving to the end is less work than computing the decimals up to the error.
     fn is_halving_cheaper(&self) -> bool {
         let WorkPerDigit { window, computation } = self.work;
-        let windows = u64::from(u64::BITS - ((self.high - self.low) / LOCATING_DIGITS).leading_zeros());
+        let windows = u64::from(((self.high - self.low) / LOCATING_DIGITS).bit_width());
         let conversions = if self.file.is_contiguous() { 1 } else { 2 };
         let stage = |per_digit: u64| per_digit * self.high + STAGE_WORK;
         windows * stage(window) + conversions * stage(window + WorkPerDigit::CONVERSION)
@@ -168,5 +168,5 @@ impl ClaimSearch {
 
 /// Returns the length of a small difference in bits, if that locates the error.
 fn locating_bits(difference: i128) -> Option<u32> {
-    Some(u128::BITS - difference.unsigned_abs().leading_zeros()).filter(|bits| *bits >= LOCATING_BITS)
+    Some(difference.unsigned_abs().bit_width()).filter(|bits| *bits >= LOCATING_BITS)
 }

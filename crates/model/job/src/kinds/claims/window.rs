@@ -83,7 +83,7 @@ fn power_of_ten(exponent: u64) -> (u128, i128) {
     };
     let one = (1 << 127, -127);
     let ten = (10 << 124, -124);
-    (0..u64::BITS - exponent.leading_zeros()).rev().fold(one, |power, bit| {
+    (0..exponent.bit_width()).rev().fold(one, |power, bit| {
         let square = product(power, power);
         if exponent >> bit & 1 == 1 { product(square, ten) } else { square }
     })

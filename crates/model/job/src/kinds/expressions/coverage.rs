@@ -86,7 +86,7 @@ impl HeaderCoverage {
     #[must_use]
     pub fn of(header: &Header, headers: &[NamedHeader<'_>]) -> Self {
         let found = headers.iter().zip(Self::all()).find(|(named, _)| std::ptr::eq(named.header, header));
-        found.map(|(_, events)| events).unwrap_or_default()
+        found.map_or_default(|(_, events)| events)
     }
 }
 

@@ -142,7 +142,7 @@ impl RequestedScan {
                 self.join_block(block);
             }
             self.prefix.add(&task, blocks);
-            self.carried = blocks.last().map(|block| block.extras.carried.clone()).unwrap_or_default();
+            self.carried = blocks.last().map_or_default(|block| block.extras.carried.clone());
         }
     }
 

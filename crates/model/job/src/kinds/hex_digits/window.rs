@@ -42,7 +42,7 @@ impl HexWindow {
         // Bound the error with the widest fraction, which has the most terms. A slight overestimate is
         // harmless.
         let widest = HexTerms::FRACTION_BITS_MAX;
-        let error_bits = u64::BITS - error_units(&series, series.terms(after, widest)).leading_zeros();
+        let error_bits = error_units(&series, series.terms(after, widest)).bit_width();
         let fraction_bits =
             (4 * digits + error_bits + guard_bits).div_ceil(64).saturating_mul(64).min(widest);
         let terms = series.terms(after, fraction_bits);

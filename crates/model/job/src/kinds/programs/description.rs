@@ -51,7 +51,7 @@ impl RunDescriber {
         let input = match (&self.program.inputs, self.input_name(number), beginning) {
             (Inputs::Directory(folder), Some(name), _) => format!("{}/{}", quoted(folder), quoted(name)),
             (Inputs::Directory(folder), None, beginning) => {
-                let beginning = beginning.map(|text| format!(", which begins `{text}`")).unwrap_or_default();
+                let beginning = beginning.map_or_default(|text| format!(", which begins `{text}`"));
                 format!("file {} of {} by name{beginning}", number + 1, quoted(folder))
             }
             (Inputs::Lines(_), _, Some(line)) if self.program.lines_per_run > 1 => format!("from `{line}`"),

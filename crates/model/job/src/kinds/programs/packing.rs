@@ -35,7 +35,7 @@ pub(super) fn pack(job: &Program, files: Vec<AttachmentData>) -> Result<Normaliz
         Some(AttachmentData::Directory(files)) => files.iter().map(|file| file.name.clone()).collect(),
         _ => Vec::new(),
     };
-    let mut inputs = contents.map(|contents| job.inputs_of(contents)).unwrap_or_default();
+    let mut inputs = contents.map_or_default(|contents| job.inputs_of(contents));
     // Earlier releases refuse a file with names, so a job that they can run has none.
     if !history::is_known_earlier(job, &long) {
         long.input_names = std::mem::take(&mut names);

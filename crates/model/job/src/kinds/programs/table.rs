@@ -249,7 +249,7 @@ fn function(section: &Section<'_>, faults: &mut JobFaults) -> TomlField<PythonFu
         if !is_good {
             faults.push(offset, ProgramFault::FunctionName { name: quoted(name) });
         }
-        Some(PythonFunction { name: name.to_owned(), unpacks: unpacks? }).filter(|_| is_good)
+        is_good.then_some(PythonFunction { name: name.to_owned(), unpacks: unpacks? })
     })
 }
 

@@ -67,8 +67,8 @@ impl RunFacts<'_> {
     pub(super) fn value_of(&self, placeholder: Placeholder) -> String {
         match placeholder {
             Placeholder::Run => self.number.saturating_add(1).to_string(),
-            Placeholder::First => self.numbers.map(|[first, _]| first.to_string()).unwrap_or_default(),
-            Placeholder::Last => self.numbers.map(|[_, last]| last.to_string()).unwrap_or_default(),
+            Placeholder::First => self.numbers.map_or_default(|[first, _]| first.to_string()),
+            Placeholder::Last => self.numbers.map_or_default(|[_, last]| last.to_string()),
             Placeholder::Line => {
                 String::from_utf8_lossy(self.input.strip_suffix(b"\n").unwrap_or(self.input)).into_owned()
             }

@@ -229,9 +229,8 @@ impl Polynomial {
     /// # Errors
     /// [`SeriesFault::Degree`] and [`SeriesFault::Coefficient`].
     pub fn check(&self) -> Result<(), SeriesFault> {
-        let is_small = |coefficient: &i128| {
-            i128::BITS - coefficient.unsigned_abs().leading_zeros() <= SERIES_COEFFICIENT_BITS_MAX
-        };
+        let is_small =
+            |coefficient: &i128| coefficient.unsigned_abs().bit_width() <= SERIES_COEFFICIENT_BITS_MAX;
         let degree_max = SERIES_DEGREE_MAX as usize;
         if self.factors.len() > SERIES_FACTORS_MAX {
             return Err(SeriesFault::Degree);

@@ -163,7 +163,7 @@ impl ScreeningFindings {
         for ((test, operation, extent), total) in totals {
             let [units, rounds, alone] = [total.units, total.rounds, total.rounds_alone].map(with_commas);
             let operations = rounded(total.operations);
-            let extent = extent.map(|extent| format!("; {extent}")).unwrap_or_default();
+            let extent = extent.map_or_default(|extent| format!("; {extent}"));
             lines.push(format!(
                 "{test:width$} {units:>6} {rounds:>14} {alone:>12}  {operations} {operation}{extent}"
             ));

@@ -23,7 +23,7 @@ impl LocalChecks for Program {
     }
 
     fn warnings(&self, plan: &Plan) -> Vec<JobWarning> {
-        plan.task_list().map(|tasks| warnings::of_modules(self, tasks)).unwrap_or_default()
+        plan.task_list().map_or_default(|tasks| warnings::of_modules(self, tasks))
     }
 
     fn inputs(&self, plan: &Plan) -> Option<TaskInputs> {
@@ -81,7 +81,7 @@ impl LocalChecks for Program {
     }
 
     fn describe_data(&self, plan: &Plan, given: &LocalPieces) -> Vec<String> {
-        long_files(plan).map(|long| long_files::describe(self, long, given)).unwrap_or_default()
+        long_files(plan).map_or_default(|long| long_files::describe(self, long, given))
     }
 }
 

@@ -36,8 +36,8 @@ pub(super) fn sum_bits(series: &Hypergeometric, terms: u64) -> u64 {
 
 /// Returns an `n` with `|f(k)| < 2^n` for all k up to `end`.
 fn polynomial_bits(polynomial: &Polynomial, end: u64) -> u64 {
-    let length = |value: i128| u64::from(i128::BITS - value.unsigned_abs().leading_zeros());
-    let index = u64::from(u64::BITS - end.leading_zeros());
+    let length = |value: i128| u64::from(value.unsigned_abs().bit_width());
+    let index = u64::from(end.bit_width());
     polynomial.factors.iter().fold(length(polynomial.constant), |bits, factor| {
         let longest =
             factor.coefficients.iter().zip(0..).map(|(value, power)| length(*value) + power * index);

@@ -85,7 +85,7 @@ impl Magnitude {
 
     fn power(self, exponent: u64, toward: Toward) -> Self {
         let mut result = Self::ONE;
-        for bit in (0..u64::BITS - exponent.leading_zeros()).rev() {
+        for bit in (0..exponent.bit_width()).rev() {
             result = result.times(result, toward);
             if exponent >> bit & 1 == 1 {
                 result = result.times(self, toward);

@@ -25,7 +25,7 @@ impl WitnessInt<'_> {
             // The size limit on witnesses keeps the limb count below 2^40.
             [below @ .., top] => {
                 64 * i64::try_from(below.len()).unwrap_or(i64::MAX / 64)
-                    + i64::from(u64::BITS - u64::from_le_bytes(*top).leading_zeros())
+                    + i64::from(u64::from_le_bytes(*top).bit_width())
             }
         }
     }
