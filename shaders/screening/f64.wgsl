@@ -1,4 +1,7 @@
-// Defines the floats of a screening kernel as those of 64 bits. Their bits pass through integers of 64 bits.
+// Defines the floats of a screening kernel as those of 64 bits. Must be included first.
+//
+// Their bits pass through integers of 64 bits.
+enable wgpu_f64;
 
 alias Floats = vec4<f64>;
 const LIMBS: u32 = 2u;
