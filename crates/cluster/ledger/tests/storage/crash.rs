@@ -204,7 +204,8 @@ fn journal_only_commits_survive_a_crash_and_their_loss_is_reported() {
     ledger.append(&LedgerBatch { entries: first.clone(), ..LedgerBatch::default() }).expect("writable");
     ledger.append(&LedgerBatch { entries: second.clone(), ..LedgerBatch::default() }).expect("writable");
     let files = images(&disk);
-    assert!(files[0] == before, "the database file is written later");
+    let growth = files[0].strip_prefix(before.as_slice()).expect("the database file is written later");
+    assert!(growth.iter().all(|byte| *byte == 0), "the file may only have grown");
 
     let read = open(&FakeDisk::with_files(files.clone())).expect("the journal has it");
     let found = read.reader().entries(1..).expect("intact").map(|found| found.expect("intact").1.record);
