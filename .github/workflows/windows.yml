@@ -19,7 +19,10 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: make windows-zip
       - name: Build the tests of the calls into Windows
-        run: scripts/cross-cargo x86_64-pc-windows-gnu build --profile dist --package quorate-system --test system
+        run: |
+          scripts/cross-cargo x86_64-pc-windows-gnu build --profile dist --package quorate-system --test system
+          cd target/platforms/x86_64-pc-windows-gnu/dist
+          cp build/quorate-system/*/out/system-*.exe system-tests.exe
       - uses: actions/upload-artifact@v4
         with:
           name: packages-windows
@@ -28,7 +31,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: tests-windows
-          path: target/platforms/x86_64-pc-windows-gnu/dist/deps/system-*.exe
+          path: target/platforms/x86_64-pc-windows-gnu/dist/system-tests.exe
           if-no-files-found: error
 
   try:

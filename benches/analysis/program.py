@@ -27,8 +27,10 @@ def baseline_command() -> list[str] | None:
     coordinator = os.environ.get("QUORATE_BASELINE")
     if not coordinator:
         return None
-    folder = Path(coordinator).parent / "deps"
-    programs = [path for path in folder.glob("analysis-*") if not path.suffix]
+    folder = Path(coordinator).parent
+    # The place depends on the version of Cargo that built it.
+    places = ["build/quorate-benches/*/out", "deps"]
+    programs = [path for place in places for path in folder.glob(f"{place}/analysis-*") if not path.suffix]
     if not programs:
         raise SystemExit(f"{folder} has no benchmark; in that version, run `cargo bench -p quorate-benches --bench analysis --no-run`")
     return [str(max(programs, key=os.path.getmtime))]

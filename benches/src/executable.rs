@@ -6,7 +6,7 @@ use std::{
     error::Error,
     fs,
     io::{BufRead, BufReader, Read},
-    path::{Path, PathBuf},
+    path::Path,
     process::{Child, Command, Stdio},
     sync::mpsc::{SyncSender, sync_channel},
     thread,
@@ -52,15 +52,12 @@ pub fn build_with(packages: &[&str]) -> Result<(), Box<dyn Error>> {
     if status.success() { Ok(()) } else { Err(format!("the executables cannot be built: {status}").into()) }
 }
 
-/// Returns a command for one of the project's executables, with all `QUORATE_` variables removed. The
-/// executable is found one directory above the benchmark.
+/// Returns a command for one of the project's executables, with all `QUORATE_` variables removed.
 ///
 /// # Errors
 /// Fails if the executable is not built.
 pub fn command(name: &str) -> Result<Command, Box<dyn Error>> {
-    let own = env::current_exe()?;
-    let dir = own.parent().and_then(Path::parent).ok_or("the benchmark has no parent directory")?;
-    let path: PathBuf = dir.join(name);
+    let path = quorate_tests::executables::profile_folder().join(name);
     if !path.exists() {
         return Err(format!("{} is missing; run this with `cargo bench`", path.display()).into());
     }

@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use quorate_tests::{cluster::last_json, process::printed};
+use quorate_tests::{cluster::last_json, executables::profile_folder, process::printed};
 use serde_json::Value;
 
 use crate::repository;
@@ -146,8 +146,8 @@ fn copy_with_toy_kind(copy: &Path) {
 
 /// Builds the coordinator with the toy kind, and moves it to `folder`.
 fn build_with_toy_kind(folder: &Path) -> PathBuf {
-    let this_test = env::current_exe().expect("the test has a path");
-    let target = this_test.ancestors().nth(3).expect("the test lies in TARGET/PROFILE/deps");
+    let profile = profile_folder();
+    let target = profile.parent().expect("the target directory");
     let copy = target.join("toy-kind");
     copy_with_toy_kind(&copy);
     // With this profile and `--workspace`, the dependencies are those that `make test-long` has built.

@@ -17,16 +17,22 @@ use std::{
 #[must_use]
 pub fn executable(name: &str) -> PathBuf {
     static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {
-        let test = env::current_exe().expect("a test knows its own path");
-        let folder = test.ancestors().nth(2).expect("tests are in TARGET/PROFILE/deps");
+        let folder = profile_folder();
         if let Some(selection) = executables_to_build() {
-            build(selection, folder);
+            build(selection, &folder);
         }
-        folder.to_owned()
+        folder
     });
     let path = FOLDER.join(name);
     assert!(path.exists(), "{} is missing; `cargo build --workspace --bins` makes it", path.display());
     path
+}
+
+/// Returns the folder of the executables that have the profile of the running test or benchmark.
+#[must_use]
+pub fn profile_folder() -> PathBuf {
+    let own = env::current_exe().expect("a test knows its own path");
+    own.ancestors().nth(5).expect("tests are in TARGET/PROFILE/build/PACKAGE/HASH/out").to_owned()
 }
 
 /// Returns the flags with which Cargo selects the executables of the running test.

@@ -5,7 +5,7 @@
 
 pub mod cluster;
 pub mod digit_layouts;
-mod executables;
+pub mod executables;
 pub mod group;
 pub mod linearizability;
 #[cfg(target_os = "linux")]
