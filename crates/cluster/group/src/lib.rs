@@ -29,6 +29,8 @@
 //! | `callers.rs` | checks who sends a message |
 //! | `copies.rs` | stops a clone of a member |
 //! | `moves.rs` | takes hints, and reports who has moved |
+//! | `messages.rs` | defines Raft's messages |
+//! | `pinned_bytes.rs` | tests that messages and stored values keep their bytes |
 //! | `network.rs` | sends and serves Raft's messages |
 //! | `receiving.rs` | reads a message, however slowly it arrives |
 //! | `view.rs` | reports the members and the leader |
@@ -46,8 +48,11 @@ mod learner_pace;
 mod links;
 mod machine;
 mod mark;
+mod messages;
 mod moves;
 mod network;
+#[cfg(test)]
+mod pinned_bytes;
 mod receiving;
 mod runtime;
 mod search;

@@ -94,7 +94,7 @@ fn snapshot_error(error: io::Error) -> StorageError<u64> {
     StorageIOError::write_snapshot(None, AnyError::error(&error)).into()
 }
 
-fn snapshot(record: SnapshotRecord) -> Snapshot<Types> {
+pub(crate) fn snapshot(record: SnapshotRecord) -> Snapshot<Types> {
     let SnapshotRecord { applied, membership, position, .. } = record;
     let snapshot_id = applied.map_or_else(String::new, |applied| applied.to_string());
     let meta = SnapshotMeta { last_log_id: applied, last_membership: membership, snapshot_id };

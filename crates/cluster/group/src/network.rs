@@ -10,13 +10,11 @@ use std::{
 use bytes::Bytes;
 use journal::packing;
 use openraft::{
-    Entry, EntryPayload, LogId, RaftLogId, RaftNetwork, RaftNetworkFactory, RaftTypeConfig, Snapshot,
-    SnapshotMeta, Vote,
+    Entry, EntryPayload, LogId, RaftLogId, RaftNetwork, RaftNetworkFactory, RaftTypeConfig, Snapshot, Vote,
     error::{Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable},
     network::{Backoff, RPCOption},
     raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
 };
-use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 use transport::{Connection, FrameError, Opening, Stream, StreamError, task::BoxFuture};
 use wire::{
@@ -25,12 +23,13 @@ use wire::{
 };
 
 use crate::{
-    CandidateRank, CommitThrottle, Group, GroupError, HEARTBEAT_MS, Member, MemberAddress, Position,
-    RaftProposal, RecentStalls, Types, Unsynced, VoterStance,
+    CandidateRank, CommitThrottle, Group, GroupError, HEARTBEAT_MS, Member, MemberAddress, RaftProposal,
+    RecentStalls, Types, Unsynced, VoterStance,
     callers::{GroupCaller, SenderRole},
     learner_pace::LearnerPace,
     links::MemberConnections,
     machine::record_pending_snapshot,
+    messages::{Candidacy, RaftEnvelope, RaftRequest, RaftResponse},
 };
 
 /// Room for the header of a request or of an entry, so that encoding an append copies it only once.
@@ -39,53 +38,6 @@ const HEADER_BYTES: usize = 128;
 const PLAIN_PERIOD: Duration = Duration::from_mins(1);
 /// The delay before retrying an unreachable member.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
-
-/// A request and its addressee.
-#[derive(Serialize, Deserialize)]
-struct RaftEnvelope<S> {
-    /// The number of the addressed member. A different member may have taken over the address.
-    to: u64,
-    #[serde(rename = "what")]
-    request: S,
-}
-
-#[derive(Serialize, Deserialize)]
-enum RaftRequest {
-    Append(AppendEntriesRequest<Types>),
-    Vote(VoteRequest<u64>),
-    /// Installs a snapshot on a member that lacks purged entries.
-    #[serde(rename = "CatchUp")]
-    InstallSnapshot {
-        vote: Vote<u64>,
-        meta: SnapshotMeta<u64, MemberAddress>,
-        position: Position,
-    },
-    /// The poll of versions up to `fec40a2`.
-    PreVote,
-    Poll,
-    /// An append with [packed](packing) changes. Versions up to `7cd7bf7` refuse it, and then get plain ones.
-    PackedAppend(AppendEntriesRequest<Types>),
-}
-
-#[derive(Serialize, Deserialize)]
-enum RaftResponse {
-    Append(AppendEntriesResponse<u64>),
-    Vote(VoteResponse<u64>),
-    #[serde(rename = "CatchUp")]
-    InstallSnapshot(SnapshotResponse<u64>),
-    PreVote(Candidacy),
-    Poll(VoterStance),
-}
-
-/// The response to `PreVote`.
-#[derive(Serialize, Deserialize)]
-enum Candidacy {
-    /// The term and index of the member's last entry, and its member number.
-    Ready { last: Option<(u64, u64)>, member: u64 },
-    /// The member leads, follows, or is in an election.
-    #[serde(rename = "HearsLeader")]
-    HasLeader,
-}
 
 #[derive(Debug, thiserror::Error)]
 enum RaftCallError {

@@ -213,7 +213,7 @@ pub(crate) fn read_snapshot(contents: &JournalContents) -> io::Result<SnapshotRe
     }
 }
 
-fn to_log_id(id: EntryId) -> LogId<u64> {
+pub(crate) fn to_log_id(id: EntryId) -> LogId<u64> {
     let (term, index) = id;
     LogId::new(CommittedLeaderId::new(term, 0), index)
 }
@@ -227,12 +227,12 @@ const ORDERED: u64 = 1 << 63;
 
 /// Encodes a vote so that a later vote compares greater. The order is by term, and within a term: no
 /// candidate, a candidate, an elected leader.
-fn encode_vote(vote: &Vote<u64>) -> StoredVote {
+pub(crate) fn encode_vote(vote: &Vote<u64>) -> StoredVote {
     let candidate = vote.leader_id.voted_for.map_or(0, |member| member + 1);
     (ORDERED | vote.leader_id.term << 1 | u64::from(vote.committed), candidate)
 }
 
-fn decode_vote(stored: StoredVote) -> Vote<u64> {
+pub(crate) fn decode_vote(stored: StoredVote) -> Vote<u64> {
     let (encoded_term, candidate) = stored;
     if encoded_term & ORDERED == 0 {
         return history::decode_vote(encoded_term, candidate);
