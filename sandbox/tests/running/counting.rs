@@ -5,7 +5,7 @@ use job::programs::{
     Bounds, ProgramImage, Run, RunAbort, RunReport, RunSetup, RunTraces, SandboxRequest, SandboxResponse,
     Trap,
 };
-use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
+use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 
 use crate::{SandboxChild, input, request};
 
@@ -58,7 +58,7 @@ struct FlowGenerator {
 
 impl FlowGenerator {
     fn condition(&mut self) -> String {
-        format!("{DRAW} (i32.lt_u (i32.const {}))", self.random.gen_range(20..200))
+        format!("{DRAW} (i32.lt_u (i32.const {}))", self.random.random_range(20..200))
     }
 
     fn forward_label(&mut self) -> usize {
@@ -68,15 +68,15 @@ impl FlowGenerator {
     }
 
     fn any_label(&mut self) -> usize {
-        self.random.gen_range(0..self.labels.len())
+        self.random.random_range(0..self.labels.len())
     }
 
     /// Generates the statements within a new label.
     fn nested(&mut self, is_loop: bool) -> String {
         self.labels.push(is_loop);
-        let count = self.random.gen_range(0..if self.labels.len() < 3 { 6 } else { 3 });
+        let count = self.random.random_range(0..if self.labels.len() < 3 { 6 } else { 3 });
         let text: String = (0..count).map(|_| self.statement() + "\n").collect();
-        let last = match self.random.gen_range(0..14) {
+        let last = match self.random.random_range(0..14) {
             0 => format!("(br {}) (drop (i32.const 0))", self.forward_label()),
             1 | 2 => {
                 let first = self.any_label();
@@ -99,7 +99,7 @@ impl FlowGenerator {
         let throw = THROWS.choose(&mut self.random).expect("there are some");
         let throw = format!("{} (if (then {throw}))", self.condition());
         let kinds = if self.labels.len() < 6 { 6 } else { 1 };
-        let kind = self.random.gen_range(0..kinds);
+        let kind = self.random.random_range(0..kinds);
         if kind == 0 {
             return throw;
         }
@@ -124,15 +124,15 @@ impl FlowGenerator {
     }
 
     fn statement(&mut self) -> String {
-        if self.has_exceptions && self.random.gen_bool(0.3) {
+        if self.has_exceptions && self.random.random_bool(0.3) {
             return self.exceptional_statement();
         }
         let length = *[0, 1, 16, 128, 129, 300].choose(&mut self.random).expect("there are some");
         let kinds = if self.labels.len() < 5 { 22 } else { 15 };
-        match self.random.gen_range(0..kinds) {
+        match self.random.random_range(0..kinds) {
             0 => format!("{} (br_if {})", self.condition(), self.any_label()),
             1 => format!("{} (br_if {})", self.condition(), self.forward_label()),
-            2 | 3 if self.function > 0 => format!("(call $f{})", self.random.gen_range(0..self.function)),
+            2 | 3 if self.function > 0 => format!("(call $f{})", self.random.random_range(0..self.function)),
             4 if self.function > 0 => format!("(call_indirect (i32.const {}))", self.function - 1),
             5 => format!("(memory.fill (i32.const 90) (global.get $state) (i32.const {length}))"),
             6 => format!("(i32.const 100) (i32.const 60) {DRAW} (memory.copy)"),
@@ -141,7 +141,7 @@ impl FlowGenerator {
                 "(local.set $length (i32.const {length}))
                  (memory.init $passive (i32.const 120) (i32.const 0) (local.get $length))"
             ),
-            8 => format!("(call $print (i32.const {}))", self.random.gen_range(1..=2)),
+            8 => format!("(call $print (i32.const {}))", self.random.random_range(1..=2)),
             9 => format!("(drop (call $random (i32.const 110) (i32.const {length})))"),
             10 => "(f32.store (i32.const 80) (f32.sqrt (f32.load (i32.const 100)))) (nop)".to_owned(),
             11 => format!(
@@ -149,7 +149,7 @@ impl FlowGenerator {
                  (loop (param i32) (result i32) (i32.add (i32.const 1)) {} (br_if 0)) (i32.store)",
                 self.condition()
             ),
-            12 if self.random.gen_bool(0.4) => {
+            12 if self.random.random_bool(0.4) => {
                 let ending = ENDINGS.choose(&mut self.random).expect("there are some");
                 format!("{} (if (then {ending}))", self.condition())
             }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
+use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 
 use crate::call_script::{CallScript, FUNCTIONS, MEMORY_BYTES, ScriptRunner};
 
@@ -229,14 +229,14 @@ fn random_path(random: &mut SmallRng) -> String {
 fn random_call(random: &mut SmallRng, root: usize) -> String {
     let path = random_path(random);
     let other = random_path(random);
-    let fd = root + random.gen_range(1..4);
+    let fd = root + random.random_range(1..4);
     let offset = pick(random, &[0, 1, 3, 9, 20, ROOM_BYTES / 2, ROOM_BYTES - 20, ROOM_BYTES - 3]);
-    let text: String = (0..random.gen_range(1..30)).map(|_| random.gen_range('a'..='z')).collect();
+    let text: String = (0..random.random_range(1..30)).map(|_| random.random_range('a'..='z')).collect();
     let flags =
         ["create", "write", "read", "create", "write", "read", "new", "truncate", "append", "nofollow"];
-    let flags: Vec<_> = flags.into_iter().filter(|_| random.gen_bool(0.4)).collect();
+    let flags: Vec<_> = flags.into_iter().filter(|_| random.random_bool(0.4)).collect();
     let flags = flags.join("+");
-    match random.gen_range(0..24) {
+    match random.random_range(0..24) {
         0..3 => format!("open {root} {path} {flags}"),
         3..5 => format!("stat {root} {path} {flags}"),
         5 => format!("mkdir {root} {path}"),
@@ -249,7 +249,7 @@ fn random_call(random: &mut SmallRng, root: usize) -> String {
         13 => format!("fstat {fd}"),
         14..16 => format!("fd_close {fd}"),
         16 => format!("fd_renumber {fd} {}", root + 1),
-        17 => format!("seek {fd} {offset} {}", random.gen_range(0..3)),
+        17 => format!("seek {fd} {offset} {}", random.random_range(0..3)),
         18 => format!("read {fd} {}", text.len()),
         19 => format!("pread {fd} 40 {offset}"),
         20..22 => format!("write {fd} {text}"),
@@ -261,8 +261,8 @@ fn random_call(random: &mut SmallRng, root: usize) -> String {
 /// Returns a call that would change something, but has a pointer outside the memory. Address 0 has the path `a`.
 fn faulty_call(random: &mut SmallRng) -> String {
     let wild = pick(random, &[MEMORY_BYTES - 1, MEMORY_BYTES, 1 << 31, u32::MAX.into()]);
-    let fd = random.gen_range(4..7);
-    match random.gen_range(0..5) {
+    let fd = random.random_range(4..7);
+    match random.random_range(0..5) {
         0 => format!("path_open 3 1 0 1 9 66 0 0 {wild}"),
         1 => format!("path_rename 3 0 1 3 {wild} 2"),
         2 => format!("path_symlink {wild} 2 3 0 1"),
@@ -282,7 +282,7 @@ fn random_calls_answer_as_a_model_does() {
         script.place(b"a");
         let mut calls = Vec::new();
         for _ in 0..CALLS {
-            let is_faulty = random.gen_bool(0.1);
+            let is_faulty = random.random_bool(0.1);
             let call = if is_faulty { faulty_call(&mut random) } else { random_call(&mut random, 3) };
             let expected = if is_faulty { None } else { model.answer(&call) };
             script.add(&call);
@@ -323,14 +323,14 @@ fn wild_calls_give_the_same_bytes_and_count_in_two_sandboxes() {
         for _ in 0..CALLS {
             script.add(&random_call(&mut random, 4));
             let (name, parameters) = pick(&mut random, &functions);
-            let argument = |_| match random.gen_range(0..10) {
+            let argument = |_| match random.random_range(0..10) {
                 0 => pick(&mut random, &edges),
-                1..4 => random.gen_range(0..2000),
+                1..4 => random.random_range(0..2000),
                 // Standard output must stay open.
                 _ if name == "fd_close" || name.ends_with("rights") || name == "fd_renumber" => {
-                    random.gen_range(5..9)
+                    random.random_range(5..9)
                 }
-                _ => random.gen_range(0..9),
+                _ => random.random_range(0..9),
             };
             script.add_raw(name, &parameters.chars().map(argument).collect::<Vec<_>>());
         }

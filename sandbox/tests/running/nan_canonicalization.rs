@@ -2,7 +2,7 @@
 //! canonicalization, which replaces the result of every instruction.
 
 use job::programs::{Bounds, Run, RunReport, RunSetup, SandboxRequest, SandboxResponse};
-use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
+use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 use wasmtime::{Caller, Config, Engine, Extern, Linker, Memory, Module, Store};
 
 use crate::{SandboxChild, input, request, run};
@@ -38,20 +38,20 @@ impl WatGenerator {
     }
 
     fn slot(&mut self) -> u32 {
-        1024 + 16 * (self.function * SLOTS + self.random.gen_range(0..SLOTS))
+        1024 + 16 * (self.function * SLOTS + self.random.random_range(0..SLOTS))
     }
 
     /// Generates an `f64` expression nested at most `depth` levels deep.
     fn double(&mut self, depth: u32) -> String {
         if depth == 0 {
-            return match self.random.gen_range(0..3) {
+            return match self.random.random_range(0..3) {
                 0 => format!("(f64.const {})", self.one_of(&DOUBLES)),
                 1 => format!("(f64.load (i32.const {}))", self.slot()),
-                _ => format!("(local.get $d{})", self.random.gen_range(0..3)),
+                _ => format!("(local.get $d{})", self.random.random_range(0..3)),
             };
         }
         let next = depth - 1;
-        match self.random.gen_range(0..20) {
+        match self.random.random_range(0..20) {
             0..=6 => {
                 let operator = self.one_of(&["add", "sub", "mul", "div", "min", "max"]);
                 format!("(f64.{operator} {} {})", self.double(next), self.double(next))
@@ -69,12 +69,12 @@ impl WatGenerator {
                 self.double(next),
                 self.double(next)
             ),
-            7 | 8 | 15 => format!("(local.tee $d{} {})", self.random.gen_range(0..3), self.double(next)),
+            7 | 8 | 15 => format!("(local.tee $d{} {})", self.random.random_range(0..3), self.double(next)),
             16 => format!("(f64.reinterpret_i64 (i64.xor (i64.const 1) {}))", self.bits(next)),
             17 => format!("(f64x2.extract_lane 1 {})", self.vector(next)),
             18 if self.function > 0 => format!(
                 "(call $f{} {} {})",
-                self.random.gen_range(0..self.function),
+                self.random.random_range(0..self.function),
                 self.double(next),
                 self.single(next)
             ),
@@ -89,14 +89,14 @@ impl WatGenerator {
 
     fn single(&mut self, depth: u32) -> String {
         if depth == 0 {
-            return match self.random.gen_range(0..3) {
+            return match self.random.random_range(0..3) {
                 0 => format!("(f32.const {})", self.one_of(&SINGLES)),
                 1 => format!("(f32.load (i32.const {}))", self.slot()),
-                _ => format!("(local.get $s{})", self.random.gen_range(0..2)),
+                _ => format!("(local.get $s{})", self.random.random_range(0..2)),
             };
         }
         let next = depth - 1;
-        match self.random.gen_range(0..8) {
+        match self.random.random_range(0..8) {
             0..=4 => {
                 let operator = self.one_of(&["add", "sub", "mul", "div", "min", "max", "copysign"]);
                 format!("(f32.{operator} {} {})", self.single(next), self.single(next))
@@ -109,7 +109,7 @@ impl WatGenerator {
 
     fn vector(&mut self, depth: u32) -> String {
         if depth == 0 {
-            return match self.random.gen_range(0..4) {
+            return match self.random.random_range(0..4) {
                 0 => format!("(v128.load (i32.const {}))", self.slot()),
                 1 => format!("(v128.const f64x2 {} {})", self.one_of(&DOUBLES), self.one_of(&DOUBLES)),
                 2 => format!("(v128.const f32x4 {})", [(); 4].map(|()| self.one_of(&SINGLES)).join(" ")),
@@ -118,7 +118,7 @@ impl WatGenerator {
         }
         let next = depth - 1;
         let shape = self.one_of(&["f64x2", "f32x4"]);
-        match self.random.gen_range(0..12) {
+        match self.random.random_range(0..12) {
             0..=3 => {
                 let operator = self.one_of(&["add", "sub", "mul", "div", "min", "max", "pmin", "pmax"]);
                 format!("({shape}.{operator} {} {})", self.vector(next), self.vector(next))
@@ -143,7 +143,7 @@ impl WatGenerator {
 
     /// Generates a condition. Only some of the variants can observe NaN bits.
     fn condition(&mut self, depth: u32) -> String {
-        match self.random.gen_range(0..4) {
+        match self.random.random_range(0..4) {
             0 => format!("(f32.ge {} {})", self.single(depth), self.single(depth)),
             1 => format!("(i64.gt_s {} (i64.const 0))", self.bits(depth)),
             2 => format!("(i32.trunc_sat_f64_s {})", self.double(depth)),
@@ -157,13 +157,13 @@ impl WatGenerator {
 
     fn statement(&mut self) -> String {
         let slot = self.slot();
-        match self.random.gen_range(0..8) {
+        match self.random.random_range(0..8) {
             0..=2 => format!("(f64.store (i32.const {slot}) {})", self.double(4)),
             3 => format!("(f32.store (i32.const {slot}) {})", self.single(3)),
             4 => format!("(v128.store (i32.const {slot}) {})", self.vector(3)),
-            5 => format!("(local.set $s{} {})", self.random.gen_range(0..2), self.single(3)),
+            5 => format!("(local.set $s{} {})", self.random.random_range(0..2), self.single(3)),
             6 => format!("(if {} (then (nop) (local.set $d1 {})))", self.condition(2), self.double(3)),
-            _ => format!("(local.set $d{} {})", self.random.gen_range(0..3), self.double(4)),
+            _ => format!("(local.set $d{} {})", self.random.random_range(0..3), self.double(4)),
         }
     }
 

@@ -114,10 +114,12 @@ impl Group {
     pub(crate) async fn check_sender(
         &self,
         caller: &GroupCaller,
-        sender: Option<u64>,
+        sender: u64,
         role: SenderRole,
     ) -> Result<(), GroupError> {
-        let sender = sender.filter(|sender| *sender != self.member).ok_or(GroupError::WrongSender)?;
+        if sender == self.member {
+            return Err(GroupError::WrongSender);
+        }
         let run = caller.run_as(sender).ok_or(GroupError::WrongSender)?;
         self.wait_until_original().await?;
         let began = Instant::now();
@@ -143,7 +145,7 @@ impl Group {
             return true;
         }
         let led_ago = if view.leads {
-            self.raft.metrics().borrow().millis_since_quorum_ack.map(Duration::from_millis)
+            self.views().confirmed_ago()
         } else {
             view.leader.map(|_| self.leader_contact.borrow().elapsed())
         };

@@ -1,84 +1,34 @@
 //! Limits how often the leader sends the commit index to a follower.
 //!
 //! A follower that learns of many committed entries at once applies them in one write. Skipping the appends
-//! that carry only a commit index also halves the number of messages.
+//! that carry only a commit index also halves the number of messages. The next heartbeat carries that index.
 
-use std::time::Duration;
+use std::{future::ready, time::Duration};
 
+use futures_util::{Stream, StreamExt};
 use openraft::{
-    AsyncRuntime, Instant, LogId, RaftLogId, RaftTypeConfig,
-    error::{RPCError, RaftError, Unreachable},
-    raft::{AppendEntriesRequest, AppendEntriesResponse},
+    Instant, RaftTypeConfig,
+    raft::AppendEntriesRequest,
+    type_config::{TypeConfigExt, alias::InstantOf},
 };
 
-use crate::Unsynced;
-
-/// The minimum interval between updates of a follower's commit index. It is far below the heartbeat interval,
-/// because a heartbeat within it is skipped.
+/// The minimum interval between updates of the commit index in one stream of appends.
 const COMMIT_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The instant type of Raft's runtime.
-pub(crate) type RaftInstant<C> = <<C as RaftTypeConfig>::AsyncRuntime as AsyncRuntime>::Instant;
-
-/// Throttles the commit index on the connection to one follower.
-#[derive(Debug)]
-pub struct CommitThrottle<C: RaftTypeConfig> {
-    last: Option<LastUpdate<C>>,
-    /// The entries that the leader has not synced. They must not be announced as committed.
-    unsynced: Unsynced,
-}
-
-/// When the follower last received the commit index, and the last entry that it acknowledged.
-type LastUpdate<C> = (RaftInstant<C>, Option<LogId<<C as RaftTypeConfig>::NodeId>>);
-
-type AppendRpcError<C> = RPCError<
-    <C as RaftTypeConfig>::NodeId,
-    <C as RaftTypeConfig>::Node,
-    RaftError<<C as RaftTypeConfig>::NodeId>,
->;
-
-impl<C: RaftTypeConfig> CommitThrottle<C> {
-    #[must_use]
-    pub fn of(unsynced: Unsynced) -> Self {
-        Self { last: None, unsynced }
-    }
-
-    /// Sends `request` with `send`. If the follower received the commit index recently, omits the index and
-    /// skips an empty request. A leader with a stalled disk blocks here, so its heartbeats stop and another
-    /// leader is elected.
-    ///
-    /// # Errors
-    /// Fails if `send` fails or the local disk fails.
-    pub async fn append(
-        &mut self,
-        mut request: AppendEntriesRequest<C>,
-        send: impl AsyncFnOnce(
-            AppendEntriesRequest<C>,
-        ) -> Result<AppendEntriesResponse<C::NodeId>, AppendRpcError<C>>,
-    ) -> Result<AppendEntriesResponse<C::NodeId>, AppendRpcError<C>> {
-        // Clear the record for now. Only a successful response sets it again.
-        let fresh = self
-            .last
-            .take()
-            .filter(|(at, matched)| at.elapsed() < COMMIT_INTERVAL && request.prev_log_id <= *matched);
-        if fresh.is_some() {
-            if request.entries.is_empty() {
-                self.last = fresh;
-                return Ok(AppendEntriesResponse::Success);
-            }
-            request.leader_commit = None;
+/// If the follower received the commit index recently, omits the index and skips an empty request.
+///
+/// A skipped request must get no response, because Raft would count it as the follower's confirmation of the leader. The first
+/// request always passes, and each heartbeat is a stream of its own.
+pub fn throttle_commits<C: RaftTypeConfig>(
+    requests: impl Stream<Item = AppendEntriesRequest<C>> + Unpin,
+) -> impl Stream<Item = AppendEntriesRequest<C>> + Unpin {
+    let mut updated_at: Option<InstantOf<C>> = None;
+    requests.filter_map(move |mut request| {
+        if updated_at.is_none_or(|at| at.elapsed() >= COMMIT_INTERVAL) {
+            updated_at = Some(C::now());
+            return ready(Some(request));
         }
-        if let Some(committed) = &request.leader_commit {
-            let synced = self.unsynced.until_synced(committed.index).await;
-            synced.map_err(|error| Unreachable::new(&error))?;
-        }
-        let at = fresh.map_or_else(RaftInstant::<C>::now, |(at, _)| at);
-        let last = request.entries.last().map(|entry| entry.get_log_id().clone());
-        let matched = last.or_else(|| request.prev_log_id.clone());
-        let response = send(request).await;
-        if let Ok(AppendEntriesResponse::Success) = response {
-            self.last = Some((at, matched));
-        }
-        response
-    }
+        request.leader_commit = None;
+        ready((!request.entries.is_empty()).then_some(request))
+    })
 }

@@ -9,11 +9,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use openraft::Raft;
 use tracing::warn;
 use transport::directory::sync_directory;
 
-use crate::{Types, search::MemberSearch, view::Originality};
+use crate::{Raft, search::MemberSearch, view::Originality};
 
 /// Holds the original's address.
 const FILE: &str = "copy-of";
@@ -25,7 +24,7 @@ pub(crate) fn refusal(dir: &Path) -> Option<String> {
 
 /// Looks for an original at the `recorded` address, and then runs the search until Raft stops or the member proves to be a
 /// copy.
-pub(crate) async fn guard(search: MemberSearch, recorded: Option<String>, raft: Raft<Types>, dir: PathBuf) {
+pub(crate) async fn guard(search: MemberSearch, recorded: Option<String>, raft: Raft, dir: PathBuf) {
     let links = search.links.clone();
     let original = match recorded {
         Some(address) if search.finds_original(&address).await => Some(address),

@@ -13,15 +13,18 @@ use std::{
     time::Duration,
 };
 
-use openraft::{AsyncRuntime, Instant, Raft, RaftTypeConfig, Vote};
-use rand::Rng;
+use openraft::{
+    AsyncRuntime, Instant, Raft, async_runtime::WatchReceiver, storage::RaftStateMachine,
+    type_config::alias::InstantOf,
+};
+use rand::RngExt;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tracing::info;
 use transport::task::BoxFuture;
 
 use crate::{
-    commit_throttle::RaftInstant,
+    raft_types::{GroupTypes, Vote},
     timeouts::{MeasuredDelays, RecentStalls},
 };
 
@@ -69,7 +72,7 @@ pub struct CandidateRank {
 /// Raft's vote, and when it was cast or last renewed by a leader's message.
 #[derive(Clone, Copy, PartialEq)]
 struct VoteRenewal<I> {
-    vote: Vote<u64>,
+    vote: Vote,
     at: Option<I>,
 }
 
@@ -88,18 +91,28 @@ impl WaitedTimes {
 }
 
 /// One member's timer. Clones share its state.
-#[derive(Clone)]
-pub struct ElectionTimer<C: RaftTypeConfig<NodeId = u64>> {
-    raft: Raft<C>,
+pub struct ElectionTimer<C: GroupTypes, S: RaftStateMachine<C>> {
+    raft: Raft<C, S>,
     stalls: RecentStalls,
     /// The last renewal that timed out.
-    expired: Arc<Mutex<Option<VoteRenewal<RaftInstant<C>>>>>,
+    expired: Arc<Mutex<Option<VoteRenewal<InstantOf<C>>>>>,
     lost_term: watch::Sender<Option<u64>>,
 }
 
-impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
+impl<C: GroupTypes, S: RaftStateMachine<C>> Clone for ElectionTimer<C, S> {
+    fn clone(&self) -> Self {
+        Self {
+            raft: self.raft.clone(),
+            stalls: self.stalls.clone(),
+            expired: Arc::clone(&self.expired),
+            lost_term: self.lost_term.clone(),
+        }
+    }
+}
+
+impl<C: GroupTypes, S: RaftStateMachine<C>> ElectionTimer<C, S> {
     #[must_use]
-    pub fn new(raft: Raft<C>, stalls: RecentStalls) -> Self {
+    pub fn new(raft: Raft<C, S>, stalls: RecentStalls) -> Self {
         Self { raft, stalls, expired: Arc::default(), lost_term: watch::Sender::new(None) }
     }
 
@@ -158,16 +171,16 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
             }
             *self.expired.lock().unwrap_or_else(PoisonError::into_inner) = Some(renewal);
             let is_overdue = waited.since_leader >= delays.overdue_after();
-            let began = RaftInstant::<C>::now();
+            let began = InstantOf::<C>::now();
             if is_overdue {
                 let jitter =
-                    C::AsyncRuntime::thread_rng().gen_range(Duration::ZERO..2 * delays.poll_timeout());
+                    C::AsyncRuntime::thread_rng().random_range(Duration::ZERO..2 * delays.poll_timeout());
                 C::AsyncRuntime::sleep(jitter).await;
             }
             if self.wins_poll(links, renewal, is_overdue).await && self.renewal().await == Some(renewal) {
                 info!(silence = ?waited.since_leader, ?delays, "this coordinator starts an election");
                 // The next turn notices if Raft has stopped.
-                let _ = self.raft.trigger().elect().await;
+                let _ = self.raft.trigger().elect(false).await;
             }
             waited.add(began.elapsed().min(2 * delays.poll_timeout()));
             pause = POLL_PAUSE;
@@ -176,8 +189,8 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
 
     /// Sleeps, and then reads the vote. Raft answers only between its writes, so the lateness shows a slow disk as well as a
     /// busy processor.
-    async fn sleep(&self, pause: Duration) -> Option<VoteRenewal<RaftInstant<C>>> {
-        let began = RaftInstant::<C>::now();
+    async fn sleep(&self, pause: Duration) -> Option<VoteRenewal<InstantOf<C>>> {
+        let began = InstantOf::<C>::now();
         C::AsyncRuntime::sleep(pause).await;
         let renewal = self.renewal().await;
         self.stalls.decay(began.elapsed());
@@ -188,12 +201,12 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
     async fn wins_poll(
         &self,
         links: &impl VoterLinks,
-        expired: VoteRenewal<RaftInstant<C>>,
+        expired: VoteRenewal<InstantOf<C>>,
         is_overdue: bool,
     ) -> bool {
         let own = self.rank(links.may_lead());
         let voters = self.voters();
-        let leader = expired.vote.leader_id.voted_for().filter(|_| expired.vote.committed);
+        let leader = expired.vote.committed.then_some(expired.vote.leader_id.voted_for);
         let others = || voters.iter().copied().filter(|voter| *voter != own.member);
         let mut stances = self.poll(links, others().filter(|voter| Some(*voter) == leader).collect()).await;
         let leader_answers = stances.contains(&VoterStance::Abstains);
@@ -224,8 +237,7 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
 
     /// Returns the stances of the `members` that answer in time.
     async fn poll(&self, links: &impl VoterLinks, members: Vec<u64>) -> Vec<VoterStance> {
-        // The runtime extends the limit of `timeout`, but not that of `timeout_at`.
-        let deadline = RaftInstant::<C>::now() + self.delays(links).poll_timeout();
+        let deadline = InstantOf::<C>::now() + self.delays(links).poll_timeout();
         let mut requests = Vec::new();
         for member in members {
             let request = links.poll(member);
@@ -240,7 +252,7 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
         stances
     }
 
-    async fn renewal(&self) -> Option<VoteRenewal<RaftInstant<C>>> {
+    async fn renewal(&self) -> Option<VoteRenewal<InstantOf<C>>> {
         let renewal = self
             .raft
             .with_raft_state(|state| VoteRenewal { vote: *state.vote_ref(), at: state.vote_last_modified() });
@@ -248,16 +260,17 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
     }
 
     fn leads(&self) -> bool {
-        self.raft.server_metrics().borrow().state.is_leader()
+        self.raft.server_metrics().borrow_watched().state.is_leader()
     }
 
     fn voters(&self) -> Vec<u64> {
-        self.raft.server_metrics().borrow().membership_config.voter_ids().collect()
+        self.raft.server_metrics().borrow_watched().membership_config.voter_ids().collect()
     }
 
     fn rank(&self, may_lead: bool) -> CandidateRank {
-        let member = self.raft.metrics().borrow().id;
-        let last = self.raft.data_metrics().borrow().last_log.map(|last| (last.leader_id.term, last.index));
+        let member = self.raft.metrics().borrow_watched().id;
+        let last =
+            self.raft.data_metrics().borrow_watched().last_log.map(|last| (last.leader_id.term, last.index));
         CandidateRank { may_lead: may_lead && self.voters().contains(&member), last, member }
     }
 }

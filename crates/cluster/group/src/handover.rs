@@ -1,12 +1,15 @@
-//! Implements leadership transfer (Ongaro's dissertation, section 3.10), which openraft 0.9 lacks. The leader
-//! holds back proposals until the successor has its whole log, stops its heartbeats, and asks the successor
-//! to start an election.
+//! Implements leadership transfer (Ongaro's dissertation, section 3.10). openraft's own needs a message that released
+//! versions do not know.
+//!
+//! The leader holds back proposals until the successor has its whole log, stops its heartbeats, and asks the
+//! successor to start an election.
 //!
 //! The successor must win its first election. If it loses, the old leader becomes a follower with a running
 //! election timer, and any member may win the next one.
 
 use std::time::Duration;
 
+use openraft::async_runtime::WatchReceiver;
 use tokio::time::{sleep, timeout};
 use transport::task::BoxFuture;
 
@@ -27,7 +30,7 @@ impl Group {
                 self.wait_lag_at_most(successor, 0).await.ok()?;
                 let _no_heartbeats = PausedHeartbeats::new(self);
                 ask_to_campaign.await;
-                self.raft.metrics().wait_for(|metrics| !metrics.state.is_leader()).await.ok().map(drop)
+                self.raft.metrics().wait_until(|metrics| !metrics.state.is_leader()).await.ok().map(drop)
             };
             let _ = timeout(self.handover_timeout(), handover).await;
         })
@@ -43,7 +46,7 @@ impl Group {
                 return;
             }
             if self.views().now().term == term && self.upgrade_wait.is_applying() {
-                let _ = self.raft.trigger().elect().await;
+                let _ = self.raft.trigger().elect(false).await;
             }
         })
     }

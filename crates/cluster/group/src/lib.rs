@@ -7,6 +7,8 @@
 //!
 //! | file | purpose |
 //! |---|---|
+//! | `raft_types.rs` | chooses openraft's types for votes and errors |
+//! | `config.rs` | chooses openraft's settings |
 //! | `storage.rs` | stores votes and log entries |
 //! | `stored_members.rs` | reads the members from the log of a stopped member |
 //! | `mark.rs` | detects a log that has lost acknowledged entries |
@@ -17,7 +19,8 @@
 //! | `learner_pace.rs` | sends larger appends to members without a vote |
 //! | `shared_rounds.rs` | lets concurrent reads share the confirmation of the leader |
 //! | `timeouts.rs` | derives the timeouts from round trips and stalls |
-//! | `runtime.rs` | lifts openraft's fixed timeouts |
+//! | `lease.rs` | replaces openraft's lease |
+//! | `membership_step.rs` | changes the voters in two steps |
 //! | `election_timer.rs` | selects one candidate after the leader fails |
 //! | `failover.rs` | connects that timer to the member |
 //! | `handover.rs` | transfers the leadership |
@@ -39,22 +42,25 @@
 mod address_book;
 mod callers;
 mod commit_throttle;
+mod config;
 mod copies;
 mod election_timer;
 mod failover;
 mod handover;
 pub mod history;
 mod learner_pace;
+mod lease;
 mod links;
 mod machine;
 mod mark;
+mod membership_step;
 mod messages;
 mod moves;
 mod network;
 #[cfg(test)]
 mod pinned_bytes;
+mod raft_types;
 mod receiving;
-mod runtime;
 mod search;
 mod seat;
 mod shared_rounds;
@@ -67,14 +73,18 @@ mod view;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fmt,
     path::PathBuf,
     sync::{Arc, atomic::AtomicBool},
+    time::Duration,
 };
 
 use bytes::Bytes;
 use openraft::{
-    ChangeMembers, Config, Raft, SnapshotPolicy,
-    error::{CheckIsLeaderError, ClientWriteError, RaftError},
+    ChangeMembers, LinearizerOption,
+    async_runtime::WatchReceiver,
+    errors::{ClientWriteError, LinearizableReadError, RaftError},
+    type_config::alias,
 };
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -88,9 +98,14 @@ use transport::{
 use wire::identity::SecretKey;
 
 pub use callers::GroupCaller;
-pub use commit_throttle::CommitThrottle;
+pub use commit_throttle::throttle_commits;
+pub use config::raft_config;
 pub use election_timer::{CandidateRank, ElectionTimer, VoterLinks, VoterStance};
+pub use lease::answer_vote;
+pub use membership_step::{MembershipStep, change_membership};
 pub use network::is_contiguous;
+pub use raft_types::{GroupTypes, LeaderId};
+pub use storage::contradicts_snapshot;
 pub use stored_members::stored_members;
 pub use timeouts::{ELECTION_MS, HEARTBEAT_MS, RecentStalls};
 pub use unsynced::{LogWrite, Unsynced};
@@ -99,14 +114,13 @@ pub use view::{Member, View, ViewWatch};
 use links::{MemberConnections, MemberIdentity, MemberTable};
 use machine::RaftMachine;
 use network::RaftClientFactory;
+use raft_types::ErrorText;
 use storage::RaftLogStore;
 use upgrade_wait::UpgradeWait;
 use view::{CAUGHT_UP_LAG, lags_at_most};
 
 /// The advice for a member whose log is lost.
 const REJOIN_ADVICE: &str = "start it with an empty --state-dir and --join TOKEN";
-/// The timeout for installing a snapshot.
-const SNAPSHOT_TIMEOUT_MS: u64 = 24 * 3600 * 1000;
 
 openraft::declare_raft_types!(
     /// The type configuration for openraft.
@@ -115,13 +129,29 @@ openraft::declare_raft_types!(
         R = WasApplied,
         NodeId = u64,
         Node = MemberAddress,
-        SnapshotData = Position,
-        AsyncRuntime = runtime::PatientRuntime,
+        LeaderId = LeaderId,
+        MembershipEdit = MembershipStep<MemberAddress>,
+        AsyncRuntime = openraft_rt_tokio::TokioRuntime,
+        ErrorSource = ErrorText,
 );
+
+type LogId = alias::LogIdOf<Types>;
+type Entry = alias::EntryOf<Types>;
+type EntryPayload = alias::EntryPayloadOf<Types>;
+type StoredMembership = alias::StoredMembershipOf<Types>;
+type SnapshotMeta = alias::SnapshotMetaOf<Types>;
+type Snapshot = alias::SnapshotOf<Types, Position>;
+type Raft = openraft::Raft<Types, RaftMachine>;
 
 /// A proposal, encoded by the `ReplicatedState`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RaftProposal(Arc<serde_bytes::ByteBuf>);
+
+impl fmt::Display for RaftProposal {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "a proposal of {} bytes", self.0.len())
+    }
+}
 
 impl AsRef<[u8]> for RaftProposal {
     fn as_ref(&self) -> &[u8] {
@@ -226,8 +256,8 @@ pub enum GroupError {
 /// Its methods return boxed futures, so openraft is compiled in this crate and not again in each caller.
 #[derive(Clone)]
 pub struct Group {
-    raft: Raft<Types>,
-    timer: ElectionTimer<Types>,
+    raft: Raft,
+    timer: ElectionTimer<Types, RaftMachine>,
     storage: RaftLogStore,
     links: MemberConnections,
     upgrade_wait: UpgradeWait,
@@ -260,12 +290,13 @@ impl Group {
                 return Err(GroupError::Stopped(reason));
             }
             let unsynced = Unsynced::of(member);
-            let storage = RaftLogStore::open(journal, member, &dir, unsynced.clone()).map_err(|error| {
-                GroupError::Stopped(format!(
-                    "its log in {} cannot be used: {error}; if it is damaged, {REJOIN_ADVICE}",
-                    dir.display()
-                ))
-            })?;
+            let mut storage =
+                RaftLogStore::open(journal, member, &dir, unsynced.clone()).map_err(|error| {
+                    GroupError::Stopped(format!(
+                        "its log in {} cannot be used: {error}; if it is damaged, {REJOIN_ADVICE}",
+                        dir.display()
+                    ))
+                })?;
             if storage.has_lost_entries() {
                 return Err(GroupError::Stopped(format!(
                     "the journal has lost changes that others rely on; {REJOIN_ADVICE}"
@@ -276,16 +307,20 @@ impl Group {
             let upgrade_wait = UpgradeWait::default();
             let machine = RaftMachine::new(state, storage.clone(), upgrade_wait.clone()).await;
             let machine = machine.map_err(|error| GroupError::Stopped(error.to_string()))?;
+            storage
+                .drop_contradicted_entries()
+                .await
+                .map_err(|error| GroupError::Stopped(error.to_string()))?;
             let pace = learner_pace::LearnerPace::default();
             let stalls = RecentStalls::default();
             let network = RaftClientFactory::new(links.clone(), unsynced, pace.clone(), stalls.clone());
             let raft =
-                Raft::new(member, Arc::new(config(entries_retained)), network, storage.clone(), machine)
+                Raft::new(member, Arc::new(raft_config(entries_retained)), network, storage.clone(), machine)
                     .await;
             let raft = raft.map_err(|error| GroupError::Stopped(error.to_string()))?;
-            if raft.metrics().borrow().membership_config.voter_ids().eq([member]) {
+            if raft.metrics().borrow_watched().membership_config.voter_ids().eq([member]) {
                 // The only voter need not wait for an election timeout.
-                let elected = raft.trigger().elect().await;
+                let elected = raft.trigger().elect(false).await;
                 elected.map_err(|error| GroupError::Stopped(error.to_string()))?;
             }
             let group = Self {
@@ -339,20 +374,20 @@ impl Group {
             }
             // No log entry contains the initial state. Purging the first entries makes new members install a
             // snapshot.
-            let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
+            let stopped = |error: &dyn fmt::Display| GroupError::Stopped(error.to_string());
             let mut metrics = self.raft.metrics();
-            if metrics.borrow().purged.is_some() {
+            if metrics.borrow_watched().purged.is_some() {
                 return Ok(());
             }
-            let has_leader =
-                metrics.wait_for(|metrics| metrics.last_applied.is_some_and(|last| last.leader_id.term > 0));
+            let has_leader = metrics
+                .wait_until(|metrics| metrics.last_applied.is_some_and(|last| last.leader_id.term > 0));
             has_leader.await.map_err(|error| stopped(&error))?;
             self.raft.trigger().snapshot().await.map_err(|error| stopped(&error))?;
-            let snapshot = metrics.wait_for(|metrics| metrics.snapshot.is_some()).await;
+            let snapshot = metrics.wait_until(|metrics| metrics.snapshot.is_some()).await;
             let snapshot =
                 snapshot.map_err(|error| stopped(&error))?.snapshot.map_or(0, |snapshot| snapshot.index);
             self.raft.trigger().purge_log(snapshot).await.map_err(|error| stopped(&error))?;
-            let purged = metrics.wait_for(|metrics| metrics.purged.is_some());
+            let purged = metrics.wait_until(|metrics| metrics.purged.is_some());
             purged.await.map(drop).map_err(|error| stopped(&error))
         })
     }
@@ -364,12 +399,17 @@ impl Group {
     pub fn confirm_leadership(&self) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
             self.wait_until_original().await?;
-            match self.raft.ensure_linearizable().await {
+            // No earlier response counts, so the read relies on no clock.
+            let by_heartbeats = LinearizerOption::new(Some(Duration::ZERO), true)
+                .with_wait_timeout(self.timer.delays(self).read_timeout());
+            match self.raft.ensure_linearizable(by_heartbeats).await {
                 Ok(_) => Ok(()),
-                Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
+                Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(_))) => {
                     Err(GroupError::NotLeader)
                 }
-                Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => Err(GroupError::NoQuorum),
+                Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(_))) => {
+                    Err(GroupError::NoQuorum)
+                }
                 Err(RaftError::Fatal(error)) => Err(GroupError::Stopped(error.to_string())),
             }
         })
@@ -390,7 +430,9 @@ impl Group {
     pub fn propose(&self, change: Vec<u8>) -> BoxFuture<'_, Result<bool, GroupError>> {
         Box::pin(async move {
             let _no_handover = self.proposals.read().await;
-            let written = self.raft.client_write(RaftProposal(Arc::new(change.into()))).await;
+            let proposal = RaftProposal(Arc::new(change.into()));
+            let write = || self.raft.client_write(proposal.clone());
+            let written = lease::write_once_established(&self.raft, write).await;
             written.map(|written| written.data.0).map_err(write_error)
         })
     }
@@ -409,10 +451,8 @@ impl Group {
             let members = self.views().now().members;
             let known = members.iter().find(|known| known.number == member);
             if known.is_none() {
-                self.raft
-                    .add_learner(member, MemberAddress(address.to_owned()), false)
-                    .await
-                    .map_err(write_error)?;
+                let nodes = BTreeMap::from([(member, MemberAddress(address.to_owned()))]);
+                self.change_membership(ChangeMembers::AddNodes(nodes)).await?;
             }
             if votes && !known.is_some_and(|known| known.votes) {
                 self.wait_caught_up(member).await?;
@@ -454,9 +494,7 @@ impl Group {
     /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn demote(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
         let change = ChangeMembers::RemoveVoters(BTreeSet::from([member]));
-        Box::pin(
-            async move { self.raft.change_membership(change, true).await.map_err(write_error).map(drop) },
-        )
+        Box::pin(async move { change_membership(&self.raft, change, true).await.map_err(write_error) })
     }
 
     /// Waits until a member has nearly the whole log. A lagging voter would delay commits.
@@ -471,7 +509,7 @@ impl Group {
         Box::pin(async move {
             let mut metrics = self.raft.metrics();
             let is_settled = metrics
-                .wait_for(|metrics| metrics.replication.is_none() || lags_at_most(metrics, member, lag));
+                .wait_until(|metrics| metrics.replication.is_none() || lags_at_most(metrics, member, lag));
             let has_leader = is_settled.await.is_ok_and(|metrics| metrics.replication.is_some());
             if has_leader { Ok(()) } else { Err(GroupError::NotLeader) }
         })
@@ -510,7 +548,7 @@ impl Group {
     /// # Errors
     /// Fails if this member is not the leader, or if the first step is not committed yet.
     pub fn finish_change(&self) -> BoxFuture<'_, Result<(), GroupError>> {
-        let membership = Arc::clone(&self.raft.server_metrics().borrow().membership_config);
+        let membership = Arc::clone(&self.raft.server_metrics().borrow_watched().membership_config);
         let sets = membership.membership().get_joint_config();
         let change = match sets.as_slice() {
             [old, new] if !new.contains(&self.member) => ChangeMembers::ReplaceAllVoters(old.clone()),
@@ -550,7 +588,7 @@ impl Group {
     }
 
     async fn change_membership(&self, change: ChangeMembers<u64, MemberAddress>) -> Result<(), GroupError> {
-        self.raft.change_membership(change, false).await.map_err(write_error).map(drop)
+        change_membership(&self.raft, change, false).await.map_err(write_error)
     }
 
     /// Begins a snapshot in the background, so that the next start replays few entries.
@@ -610,25 +648,14 @@ impl Group {
     }
 }
 
-fn write_error(error: RaftError<u64, ClientWriteError<u64, MemberAddress>>) -> GroupError {
+fn write_error(error: RaftError<Types, ClientWriteError<Types>>) -> GroupError {
     match error {
-        RaftError::APIError(ClientWriteError::ForwardToLeader(_)) => GroupError::NotLeader,
-        RaftError::APIError(ClientWriteError::ChangeMembershipError(_)) => GroupError::Busy,
+        RaftError::APIError(
+            ClientWriteError::ForwardToLeader(_) | ClientWriteError::LogEntryDiscarded(_),
+        ) => GroupError::NotLeader,
+        RaftError::APIError(
+            ClientWriteError::ChangeMembershipError(_) | ClientWriteError::PreconditionFailed(_),
+        ) => GroupError::Busy,
         RaftError::Fatal(error) => GroupError::Stopped(error.to_string()),
-    }
-}
-
-fn config(entries_retained: u64) -> Config {
-    Config {
-        cluster_name: "quorate".to_owned(),
-        heartbeat_interval: HEARTBEAT_MS,
-        election_timeout_min: ELECTION_MS.start,
-        election_timeout_max: ELECTION_MS.end,
-        enable_elect: false,
-        install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(entries_retained),
-        max_in_snapshot_log_to_keep: entries_retained,
-        replication_lag_threshold: 2 * entries_retained,
-        ..Config::default()
     }
 }

@@ -5,8 +5,6 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use openraft::{AsyncRuntime, TokioRuntime};
-use rand::Rng;
 use tokio::{
     sync::{Notify, watch},
     time::Instant,
@@ -42,7 +40,7 @@ pub(crate) struct MemberIdentity {
 impl MemberIdentity {
     /// Draws a new run.
     pub(crate) fn new(member: u64, shared_key: SecretKey, own_key: Option<SecretKey>) -> Self {
-        let random = TokioRuntime::thread_rng().gen_range(1..u64::MAX / 2) << 1;
+        let random = rand::random_range(1..u64::MAX / 2) << 1;
         let run = if own_key.is_some() { random | RUN_HAS_KEY } else { random };
         Self { member, run, started_at: Instant::now(), shared_key, own_key }
     }

@@ -4,33 +4,38 @@
 //! The state skips proposals that it has already applied. Its position therefore needs to be durable only
 //! occasionally, to let the log be purged. After a restart, some proposals are replayed.
 
-use std::{fmt::Display, io};
+use std::io;
 
 use bytes::Bytes;
+use futures_util::{Stream, TryStreamExt};
 use openraft::{
-    AnyError, Entry, EntryPayload, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
-    StorageError, StorageIOError, StoredMembership, storage::RaftStateMachine,
+    OptionalSend, RaftSnapshotBuilder,
+    storage::{ApplyResponder, EntryResponder, RaftStateMachine},
 };
 
 use crate::{
-    MemberAddress, Position, ReplicatedState, StateApplyError, StateFailure, Types, WasApplied,
-    storage::{RaftLogStore, SnapshotRecord, log_write_error},
+    Entry, EntryPayload, LogId, Position, ReplicatedState, Snapshot, SnapshotMeta, StateApplyError,
+    StateFailure, StoredMembership, Types, WasApplied,
+    storage::{RaftLogStore, SnapshotRecord},
     upgrade_wait::UpgradeWait,
 };
+
+/// A committed proposal, and its proposer if that waits on this member.
+type BufferedProposal = (Bytes, Option<ApplyResponder<Types>>);
 
 pub(crate) struct RaftMachine {
     state: Box<dyn ReplicatedState>,
     storage: RaftLogStore,
-    applied: Option<LogId<u64>>,
-    membership: StoredMembership<u64, MemberAddress>,
+    applied: Option<LogId>,
+    membership: StoredMembership,
     upgrade_wait: UpgradeWait,
 }
 
-/// Durably records that a snapshot is being installed, before Raft purges the log up to it. After a crash,
-/// the installation resumes.
+/// Durably records that a snapshot is being installed, before the state changes. After a crash, the installation
+/// resumes.
 pub(crate) async fn record_pending_snapshot(
     storage: &RaftLogStore,
-    meta: &SnapshotMeta<u64, MemberAddress>,
+    meta: &SnapshotMeta,
     position: &Position,
 ) -> io::Result<()> {
     let applied = meta.last_log_id;
@@ -43,7 +48,7 @@ pub(crate) async fn record_pending_snapshot(
     storage.store_snapshot(SnapshotRecord { pending: Some(Box::new(pending)), ..record }).await
 }
 
-fn addresses(membership: &StoredMembership<u64, MemberAddress>) -> Vec<String> {
+fn addresses(membership: &StoredMembership) -> Vec<String> {
     membership.nodes().map(|(_, address)| address.0.clone()).collect()
 }
 
@@ -65,79 +70,68 @@ impl RaftMachine {
         Ok(Self { state, storage, applied, membership, upgrade_wait })
     }
 
-    /// Applies and drains the buffered proposals, and appends the results to `results`.
-    async fn apply_buffered(
-        &mut self,
-        proposals: &mut Vec<Bytes>,
-        results: &mut Vec<WasApplied>,
-    ) -> Result<(), StorageError<u64>> {
-        if !proposals.is_empty() {
-            let applied = match self.state.apply(std::mem::take(proposals)).await {
-                Ok(applied) => applied,
-                Err(StateApplyError::Newer(reason)) => {
-                    return Err(state_error(self.upgrade_wait.pause(reason).await));
-                }
-                Err(StateApplyError::Failed(reason)) => return Err(state_error(reason)),
-            };
-            results.extend(applied.into_iter().map(WasApplied));
+    /// Applies and drains the buffered proposals, and answers their proposers.
+    async fn apply_buffered(&mut self, buffered: &mut Vec<BufferedProposal>) -> io::Result<()> {
+        if buffered.is_empty() {
+            return Ok(());
+        }
+        let (proposals, responders): (Vec<_>, Vec<_>) = buffered.drain(..).unzip();
+        let applied = match self.state.apply(proposals).await {
+            Ok(applied) => applied,
+            Err(StateApplyError::Newer(reason)) => {
+                return Err(io::Error::other(self.upgrade_wait.pause(reason).await));
+            }
+            Err(StateApplyError::Failed(reason)) => return Err(io::Error::other(reason)),
+        };
+        for (responder, was_applied) in responders.into_iter().zip(applied) {
+            if let Some(responder) = responder {
+                responder.send(WasApplied(was_applied));
+            }
         }
         Ok(())
     }
 }
 
-fn state_error(reason: impl Display) -> StorageError<u64> {
-    StorageIOError::write_state_machine(AnyError::error(reason)).into()
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
-fn snapshot_error(error: io::Error) -> StorageError<u64> {
-    StorageIOError::write_snapshot(None, AnyError::error(&error)).into()
-}
-
-pub(crate) fn snapshot(record: SnapshotRecord) -> Snapshot<Types> {
+pub(crate) fn snapshot(record: SnapshotRecord) -> Snapshot {
     let SnapshotRecord { applied, membership, position, .. } = record;
-    let snapshot_id = applied.map_or_else(String::new, |applied| applied.to_string());
-    let meta = SnapshotMeta { last_log_id: applied, last_membership: membership, snapshot_id };
-    Snapshot { meta, snapshot: Box::new(position) }
+    Snapshot { meta: SnapshotMeta { last_log_id: applied, last_membership: membership }, snapshot: position }
 }
 
 impl RaftStateMachine<Types> for RaftMachine {
+    type SnapshotData = Position;
     type SnapshotBuilder = SnapshotWriter;
 
-    async fn applied_state(
-        &mut self,
-    ) -> Result<(Option<LogId<u64>>, StoredMembership<u64, MemberAddress>), StorageError<u64>> {
+    async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
         Ok((self.applied, self.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<WasApplied>, StorageError<u64>>
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + OptionalSend,
-        I::IntoIter: OptionalSend,
+        S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + OptionalSend,
     {
-        let entries: Vec<Entry<Types>> = entries.into_iter().collect();
-        if let Some(last) = entries.last() {
-            self.storage.until_synced(last.log_id.index).await.map_err(log_write_error)?;
+        let entries: Vec<EntryResponder<Types>> = entries.try_collect().await?;
+        if let Some((last, _)) = entries.last() {
+            self.storage.until_synced(last.log_id.index).await?;
         }
-        let mut proposals = Vec::new();
-        let mut results = Vec::new();
-        for Entry { log_id, payload } in entries {
+        let mut buffered = Vec::new();
+        for (Entry { log_id, payload }, responder) in entries {
+            self.applied = Some(log_id);
             match payload {
-                EntryPayload::Normal(proposal) => proposals.push(Bytes::from_owner(proposal)),
-                EntryPayload::Blank => {
-                    self.apply_buffered(&mut proposals, &mut results).await?;
-                    results.push(WasApplied::default());
+                EntryPayload::Normal(proposal) => {
+                    buffered.push((Bytes::from_owner(proposal), responder));
+                    continue;
                 }
                 EntryPayload::Membership(membership) => {
-                    self.apply_buffered(&mut proposals, &mut results).await?;
                     self.membership = StoredMembership::new(Some(log_id), membership);
-                    results.push(WasApplied::default());
                 }
+                EntryPayload::Blank => {}
             }
-            self.applied = Some(log_id);
+            self.apply_buffered(&mut buffered).await?;
+            if let Some(responder) = responder {
+                responder.send(WasApplied::default());
+            }
         }
-        self.apply_buffered(&mut proposals, &mut results).await?;
-        Ok(results)
+        self.apply_buffered(&mut buffered).await
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotWriter {
@@ -148,31 +142,23 @@ impl RaftStateMachine<Types> for RaftMachine {
         SnapshotWriter { storage: self.storage.clone(), record }
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Position>, StorageError<u64>> {
-        Ok(Box::default())
-    }
-
-    async fn install_snapshot(
-        &mut self,
-        meta: &SnapshotMeta<u64, MemberAddress>,
-        position: Box<Position>,
-    ) -> Result<(), StorageError<u64>> {
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, position: Position) -> io::Result<()> {
         let members = addresses(&meta.last_membership);
         // Raft's shutdown does not end this task, which holds the state and may wait for ever.
         tokio::select! {
-            installed = self.state.install_snapshot(position.0.clone(), members) => installed.map_err(state_error)?,
-            reason = self.upgrade_wait.stopped() => return Err(state_error(reason)),
+            installed = self.state.install_snapshot(position.0.clone(), members) => installed.map_err(io::Error::other)?,
+            reason = self.upgrade_wait.stopped() => return Err(io::Error::other(reason)),
         }
         self.applied = meta.last_log_id;
         self.membership = meta.last_membership.clone();
         let applied = self.applied;
         let membership = self.membership.clone();
-        let record = SnapshotRecord { applied, membership, position: *position, pending: None };
-        self.storage.store_snapshot(record).await.map_err(snapshot_error)
+        let record = SnapshotRecord { applied, membership, position, pending: None };
+        self.storage.store_snapshot(record).await
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>, StorageError<u64>> {
-        let record = self.storage.stored_snapshot().map_err(snapshot_error)?;
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
+        let record = self.storage.stored_snapshot()?;
         Ok(record.applied.is_some().then(|| snapshot(record)))
     }
 }
@@ -184,9 +170,11 @@ pub(crate) struct SnapshotWriter {
 }
 
 impl RaftSnapshotBuilder<Types> for SnapshotWriter {
-    async fn build_snapshot(&mut self) -> Result<Snapshot<Types>, StorageError<u64>> {
-        let record = self.record.as_ref().map_err(state_error)?.clone();
-        self.storage.store_snapshot(record.clone()).await.map_err(snapshot_error)?;
+    type SnapshotData = Position;
+
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
+        let record = self.record.as_ref().map_err(|error| io::Error::other(error.to_string()))?.clone();
+        self.storage.store_snapshot(record.clone()).await?;
         Ok(snapshot(record))
     }
 }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use openraft::{EntryPayload, RaftLogReader};
+use openraft::RaftLogReader;
 use transport::address_list::{is_loopback, is_unspecified};
 use wire::limits::GROUP_MEMBERS_MAX;
 
 use crate::{
-    Group, Member,
+    EntryPayload, Group, Member,
     seat::{CallBack, Seat, UNKNOWN_RUN},
     storage::RaftLogStore,
 };

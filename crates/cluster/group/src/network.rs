@@ -2,20 +2,21 @@
 
 use std::{
     borrow::Cow,
-    future::Future,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
 use bytes::Bytes;
+use futures_util::stream::BoxStream;
 use journal::packing;
 use openraft::{
-    Entry, EntryPayload, LogId, RaftLogId, RaftNetwork, RaftNetworkFactory, RaftTypeConfig, Snapshot, Vote,
-    error::{Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable},
-    network::{Backoff, RPCOption},
-    raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
+    LogIdOptionExt, RaftNetworkFactory, RaftNetworkV2, RaftTypeConfig,
+    entry::RaftEntry,
+    errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable},
+    network::{Backoff, RPCOption, stream_append_sequential},
+    raft::{AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse},
 };
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use transport::{Connection, FrameError, Opening, Stream, StreamError, task::BoxFuture};
 use wire::{
     codec,
@@ -23,13 +24,15 @@ use wire::{
 };
 
 use crate::{
-    CandidateRank, CommitThrottle, Group, GroupError, HEARTBEAT_MS, Member, MemberAddress, RaftProposal,
-    RecentStalls, Types, Unsynced, VoterStance,
+    CandidateRank, Entry, EntryPayload, Group, GroupError, LogId, Member, MemberAddress, Position,
+    RaftProposal, RecentStalls, Snapshot, Types, Unsynced, VoterStance, answer_vote,
     callers::{GroupCaller, SenderRole},
     learner_pace::LearnerPace,
     links::MemberConnections,
     machine::record_pending_snapshot,
-    messages::{Candidacy, RaftEnvelope, RaftRequest, RaftResponse},
+    messages::{AppendResponse, Candidacy, RaftEnvelope, RaftRequest, RaftResponse, SentSnapshotResponse},
+    raft_types::Vote,
+    throttle_commits,
 };
 
 /// Room for the header of a request or of an entry, so that encoding an append copies it only once.
@@ -38,6 +41,8 @@ const HEADER_BYTES: usize = 128;
 const PLAIN_PERIOD: Duration = Duration::from_mins(1);
 /// The delay before retrying an unreachable member.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
+/// The longest wait for the response to a request for a vote. openraft ends no request itself.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, thiserror::Error)]
 enum RaftCallError {
@@ -80,7 +85,7 @@ impl RaftNetworkFactory<Types> for RaftClientFactory {
     async fn new_client(&mut self, to: u64, address: &MemberAddress) -> RaftClient {
         let route = MemberRoute { links: self.links.clone(), to, address: address.clone() };
         RaftClient {
-            throttle: CommitThrottle::of(self.unsynced.clone()),
+            unsynced: self.unsynced.clone(),
             sender: AppendSender { route, in_flight: None, packing_refused_at: None },
             pace: self.pace.clone(),
             stalls: self.stalls.clone(),
@@ -88,9 +93,9 @@ impl RaftNetworkFactory<Types> for RaftClientFactory {
     }
 }
 
-/// The Raft client for one member.
+/// A Raft client for one member. Appends, heartbeats and snapshots each have their own.
 pub(crate) struct RaftClient {
-    throttle: CommitThrottle<Types>,
+    unsynced: Unsynced,
     sender: AppendSender,
     pace: LearnerPace,
     stalls: RecentStalls,
@@ -110,16 +115,18 @@ struct MemberRoute {
     address: MemberAddress,
 }
 
-type AppendResult = Result<AppendEntriesResponse<u64>, RaftCallError>;
+type AppendOutcome = Result<AppendResult<Types>, RaftCallError>;
 
 /// An append with entries. On a thin link it outlasts any timeout, so Raft's retries wait for it and send no copy.
 struct AppendInFlight {
-    vote: Vote<u64>,
-    previous: Option<LogId<u64>>,
-    last: LogId<u64>,
+    vote: Vote,
+    previous: Option<LogId>,
+    last: LogId,
     is_packed: bool,
     /// The mutex is never locked. It makes the future `Sync`, as openraft demands.
-    response: Mutex<BoxFuture<'static, AppendResult>>,
+    transfer: Mutex<BoxFuture<'static, AppendOutcome>>,
+    /// The result, once the transfer has ended.
+    result: Option<AppendResult<Types>>,
 }
 
 impl AppendInFlight {
@@ -129,54 +136,66 @@ impl AppendInFlight {
             && self.previous == request.prev_log_id
             && request.entries.iter().any(|entry| entry.log_id == self.last)
     }
+
+    async fn finish(&mut self) -> AppendOutcome {
+        if let Some(result) = &self.result {
+            return Ok(result.clone());
+        }
+        let result = self.transfer.get_mut().unwrap_or_else(PoisonError::into_inner).await?;
+        Ok(self.result.insert(result).clone())
+    }
+
+    /// Raft takes a response as proof that the member followed this leader after the retry began, and confirms reads with it.
+    /// The transfer's response may be older, so the member must also answer an empty append.
+    async fn finish_for_retry(&mut self, route: &MemberRoute) -> AppendOutcome {
+        let result = self.finish().await?;
+        let empty = AppendEntriesRequest {
+            vote: self.vote,
+            prev_log_id: None,
+            entries: Vec::new(),
+            leader_commit: None,
+        };
+        Ok(route.append(empty).await?.and(result))
+    }
 }
 
 impl AppendSender {
     /// Cancel-safe: the next call with the same entries continues their transfer.
-    async fn append(&mut self, request: AppendEntriesRequest<Types>) -> AppendResult {
+    async fn append(&mut self, request: AppendEntriesRequest<Types>) -> AppendOutcome {
         let Some(last) = request.entries.last().map(|entry| entry.log_id) else {
-            return self.route.append(RaftRequest::Append(request)).await;
+            return self.route.append(request).await;
         };
-        let in_flight = match self.in_flight.take() {
-            Some(in_flight) if in_flight.is_repeated_by(&request) => in_flight,
-            _ => self.begin(request, last)?,
+        self.in_flight.take_if(|in_flight| !in_flight.is_repeated_by(&request));
+        let outcome = if let Some(in_flight) = &mut self.in_flight {
+            in_flight.finish_for_retry(&self.route).await
+        } else {
+            let in_flight = self.begin(request, last)?;
+            self.in_flight.insert(in_flight).finish().await
         };
-        let in_flight = self.in_flight.insert(in_flight);
-        let response = match in_flight.response.get_mut().unwrap_or_else(PoisonError::into_inner).await {
-            Ok(AppendEntriesResponse::Success) if in_flight.last != last => {
-                Ok(AppendEntriesResponse::PartialSuccess(Some(in_flight.last)))
-            }
-            response => response,
-        };
-        if in_flight.is_packed && matches!(response, Err(RaftCallError::Refused(_))) {
+        let was_packed = self.in_flight.take().is_some_and(|in_flight| in_flight.is_packed);
+        if was_packed && matches!(outcome, Err(RaftCallError::Refused(_))) {
             self.packing_refused_at = Some(Instant::now());
         }
-        self.in_flight = None;
-        response
+        outcome
     }
 
     fn begin(
         &self,
         mut request: AppendEntriesRequest<Types>,
-        last: LogId<u64>,
+        last: LogId,
     ) -> Result<AppendInFlight, RaftCallError> {
         if self.packing_refused_at.is_some_and(|at| at.elapsed() < PLAIN_PERIOD) {
             unpack_changes(&mut request)?;
         }
-        let is_packed = has_packed_change(&request);
-        let AppendEntriesRequest { vote, prev_log_id, leader_commit, .. } = request;
-        let heartbeat = AppendEntriesRequest { vote, prev_log_id, leader_commit, entries: Vec::new() };
-        let request =
-            if is_packed { RaftRequest::PackedAppend(request) } else { RaftRequest::Append(request) };
         let route = self.route.clone();
-        let response = Box::pin(async move {
-            tokio::select! {
-                biased;
-                response = route.append(request) => response,
-                objection = route.beat_until_objection(heartbeat) => objection,
-            }
-        });
-        Ok(AppendInFlight { vote, previous: prev_log_id, last, is_packed, response: Mutex::new(response) })
+        Ok(AppendInFlight {
+            vote: request.vote,
+            previous: request.prev_log_id,
+            last,
+            is_packed: has_packed_change(&request),
+            transfer: Mutex::new(Box::pin(async move { route.append(request).await })),
+            result: None,
+        })
     }
 }
 
@@ -200,21 +219,19 @@ impl MemberRoute {
         self.links.watch(self.to, &self.address.0).borrow().as_ref().map(Connection::round_trip_time)
     }
 
-    async fn append(&self, request: RaftRequest) -> AppendResult {
+    async fn append(&self, request: AppendEntriesRequest<Types>) -> AppendOutcome {
+        let previous = request.prev_log_id;
+        let last = request.last_log_id();
+        let request = if has_packed_change(&request) {
+            RaftRequest::PackedAppend(request)
+        } else {
+            RaftRequest::Append(request)
+        };
         match self.call(request).await? {
-            RaftResponse::Append(response) => Ok(response),
-            _ => Err(RaftCallError::Mismatched),
-        }
-    }
-
-    /// Sends heartbeats beside an append, because Raft sends none before the response.
-    async fn beat_until_objection(&self, heartbeat: AppendEntriesRequest<Types>) -> AppendResult {
-        loop {
-            sleep(Duration::from_millis(HEARTBEAT_MS)).await;
-            let response = self.append(RaftRequest::Append(heartbeat.clone())).await?;
-            if !response.is_success() {
-                return Ok(response);
+            RaftResponse::Append(response) => {
+                response.into_result(previous, last).ok_or(RaftCallError::Mismatched)
             }
+            _ => Err(RaftCallError::Mismatched),
         }
     }
 
@@ -281,17 +298,16 @@ pub(crate) async fn is_addressee(connection: &Connection, member: u64) -> Option
     }
 }
 
-/// Returns whether the first entry directly follows `prev_log_id`. Raft may purge entries that it is about to
-/// send to a member that was unresponsive. A request with such a gap must not be sent. Failing it makes Raft
-/// restart from the entries that remain.
+/// Returns whether the first entry directly follows `prev_log_id`. A request with a gap would damage the member's log.
+/// openraft purges no entries that it is about to send, but checks the request only in debug builds.
 #[must_use]
 pub fn is_contiguous<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bool {
-    let next = request.prev_log_id.as_ref().map_or(0, |before| before.index + 1);
-    request.entries.first().is_none_or(|first| first.get_log_id().index == next)
+    let next = request.prev_log_id.next_index();
+    request.entries.first().is_none_or(|first| first.index() == next)
 }
 
 fn has_packed_change(request: &AppendEntriesRequest<Types>) -> bool {
-    let is_packed = |entry: &Entry<Types>| matches!(&entry.payload, EntryPayload::Normal(change) if packing::is_packed(&change.0));
+    let is_packed = |entry: &Entry| matches!(&entry.payload, EntryPayload::Normal(change) if packing::is_packed(&change.0));
     request.entries.iter().any(is_packed)
 }
 
@@ -307,49 +323,66 @@ fn unpack_changes(request: &mut AppendEntriesRequest<Types>) -> Result<(), Frame
 }
 
 fn proposal_bytes(request: &AppendEntriesRequest<Types>) -> usize {
-    let length = |entry: &Entry<Types>| match &entry.payload {
+    let length = |entry: &Entry| match &entry.payload {
         EntryPayload::Normal(proposal) => proposal.0.len(),
         _ => 0,
     };
     request.entries.iter().map(length).sum()
 }
 
-type RaftRpcError = RPCError<u64, MemberAddress, RaftError<u64>>;
+type RpcResult<T> = Result<T, RPCError<Types>>;
 
-impl RaftNetwork<Types> for RaftClient {
+/// Released versions know neither openraft's pre-vote nor its transfer of the leadership. The default methods send nothing.
+impl RaftNetworkV2<Types> for RaftClient {
+    type SnapshotData = Position;
+
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, RaftRpcError> {
+    ) -> RpcResult<AppendResult<Types>> {
         if !is_contiguous(&request) {
             return Err(NetworkError::new(&RaftCallError::Purged).into());
         }
-        let Self { throttle, sender, pace, stalls } = self;
+        let Self { unsynced, sender, pace, stalls } = self;
         let sent_at = Instant::now();
         let entries = request.entries.len() as u64;
         let round_trip = sender.route.round_trip();
         let limit = stalls.with_round_trip(round_trip.unwrap_or_default()).append_timeout();
-        let send =
-            async |request| Ok(sender.append(request).await.map_err(|error| Unreachable::new(&error))?);
-        let response = timeout(limit, throttle.append(request, send)).await;
-        let response = response.map_err(|_| NetworkError::new(&RaftCallError::TimedOut))??;
+        let send = async {
+            unsynced.until_sendable(&request).await?;
+            sender.append(request).await.map_err(|error| Unreachable::new(&error))
+        };
+        let result =
+            timeout(limit, send).await.map_err(|_| NetworkError::new(&RaftCallError::TimedOut))??;
         if let Some(round_trip) = round_trip {
             stalls.record(sent_at.elapsed().saturating_sub(round_trip));
         }
-        if response.is_success() {
+        if result.is_ok() {
             pace.pause(sender.route.to, entries, sent_at).await;
         }
-        Ok(response)
+        Ok(result)
+    }
+
+    fn stream_append<S>(
+        &mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'_, RpcResult<BoxStream<'_, RpcResult<AppendResult<Types>>>>>
+    where
+        S: futures_util::Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
+    {
+        stream_append_sequential(self, throttle_commits(requests), option)
     }
 
     async fn vote(
         &mut self,
-        request: VoteRequest<u64>,
+        request: VoteRequest<Types>,
         _option: RPCOption,
-    ) -> Result<VoteResponse<u64>, RaftRpcError> {
-        match self.sender.route.call(RaftRequest::Vote(request)).await {
-            Ok(RaftResponse::Vote(response)) => Ok(response),
+    ) -> RpcResult<VoteResponse<Types>> {
+        let response = timeout(VOTE_TIMEOUT, self.sender.route.call(RaftRequest::Vote(request.into()))).await;
+        match response.unwrap_or(Err(RaftCallError::TimedOut)) {
+            Ok(RaftResponse::Vote(response)) => Ok(response.into()),
             Ok(_) => Err(NetworkError::new(&RaftCallError::Mismatched).into()),
             Err(error) => Err(Unreachable::new(&error).into()),
         }
@@ -357,26 +390,26 @@ impl RaftNetwork<Types> for RaftClient {
 
     async fn full_snapshot(
         &mut self,
-        vote: Vote<u64>,
-        snapshot: Snapshot<Types>,
+        vote: Vote,
+        snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
-    ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         let request =
-            RaftRequest::InstallSnapshot { vote, meta: snapshot.meta, position: *snapshot.snapshot };
+            RaftRequest::InstallSnapshot { vote, meta: snapshot.meta.into(), position: snapshot.snapshot };
         let response = tokio::select! {
             response = self.sender.route.call(request) => response,
             closed = cancel => return Err(closed.into()),
         };
         match response {
-            Ok(RaftResponse::InstallSnapshot(response)) => Ok(response),
+            Ok(RaftResponse::InstallSnapshot(response)) => Ok(SnapshotResponse::new(response.vote)),
             Ok(_) => Err(NetworkError::new(&RaftCallError::Mismatched).into()),
             Err(error) => Err(Unreachable::new(&error).into()),
         }
     }
 
-    fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(RETRY_DELAY))
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(RETRY_DELAY)))
     }
 }
 
@@ -404,12 +437,13 @@ pub(crate) async fn handle_message(
         RaftRequest::PreVote | RaftRequest::Poll => None,
     };
     if let Some((vote, role)) = sender {
-        group.check_sender(caller, vote.leader_id().voted_for(), role).await?;
+        group.check_sender(caller, vote.leader_id.voted_for, role).await?;
     }
     let response = match payload {
         RaftRequest::Append(request) | RaftRequest::PackedAppend(request) => {
             group.leader_contact.send_replace(Instant::now());
-            RaftResponse::Append(raft.append_entries(request).await.map_err(|error| stopped(&error))?)
+            let result = raft.append_entries(request).await.map_err(|error| stopped(&error))?;
+            RaftResponse::Append(AppendResponse::from(result))
         }
         RaftRequest::PreVote => RaftResponse::PreVote(match group.stance().await? {
             VoterStance::Ready(CandidateRank { last, member, .. }) => Candidacy::Ready { last, member },
@@ -417,13 +451,16 @@ pub(crate) async fn handle_message(
         }),
         RaftRequest::Poll => RaftResponse::Poll(group.stance().await?),
         RaftRequest::Vote(request) => {
-            RaftResponse::Vote(raft.vote(request).await.map_err(|error| stopped(&error))?)
+            let response = answer_vote(raft, request.into()).await.map_err(|error| stopped(&error))?;
+            RaftResponse::Vote(response.into())
         }
         RaftRequest::InstallSnapshot { vote, meta, position } => {
+            let meta = meta.into();
             record_pending_snapshot(storage, &meta, &position).await.map_err(|error| stopped(&error))?;
-            let snapshot = Snapshot { meta, snapshot: Box::new(position) };
+            let snapshot = Snapshot { meta, snapshot: position };
             let installed = raft.install_full_snapshot(vote, snapshot).await;
-            RaftResponse::InstallSnapshot(installed.map_err(|error| stopped(&error))?)
+            let vote = installed.map_err(|error| stopped(&error))?.vote;
+            RaftResponse::InstallSnapshot(SentSnapshotResponse { vote })
         }
     };
     Ok(codec::encode(&response))

@@ -10,16 +10,17 @@ use std::{
 };
 
 use openraft::{
-    Entry, EntryPayload, Membership, StoredMembership, Vote,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
+    Membership,
+    raft::{AppendEntriesRequest, VoteRequest, VoteResponse},
 };
 use serde::{Serialize, de::DeserializeOwned};
 use wire::codec;
 
 use crate::{
-    CandidateRank, MemberAddress, Position, RaftProposal, Types, VoterStance,
+    CandidateRank, Entry, EntryPayload, MemberAddress, Position, RaftProposal, StoredMembership, VoterStance,
     machine::snapshot,
-    messages::{Candidacy, RaftEnvelope, RaftRequest, RaftResponse},
+    messages::{AppendResponse, Candidacy, RaftEnvelope, RaftRequest, RaftResponse, SentSnapshotResponse},
+    raft_types::Vote,
     storage::{SnapshotRecord, decode_vote, encode_vote, to_log_id},
 };
 
@@ -50,10 +51,10 @@ fn membership(voters: &[&[u64]]) -> Membership<u64, MemberAddress> {
     let numbers = sets.iter().flatten().copied().chain([9]);
     let nodes: BTreeMap<_, _> =
         numbers.map(|number| (number, MemberAddress(format!("host:{}", number % 100)))).collect();
-    Membership::new(sets, nodes)
+    Membership::new(sets, nodes).expect("every voter has an address")
 }
 
-fn payloads() -> [(&'static str, EntryPayload<Types>); 4] {
+fn payloads() -> [(&'static str, EntryPayload); 4] {
     [
         ("blank", EntryPayload::Blank),
         ("proposal", EntryPayload::Normal(RaftProposal(Arc::new(vec![0, 200, 255].into())))),
@@ -113,8 +114,8 @@ fn requests_keep_their_bytes() {
     };
     let heartbeat =
         AppendEntriesRequest { vote, prev_log_id: None, entries: Vec::new(), leader_commit: None };
-    let candidacy = |last| VoteRequest::new(Vote::new(4, MEMBER), last);
-    let meta = snapshot(record(300)).meta;
+    let candidacy = |last| VoteRequest::new(Vote::new(4, MEMBER), last).into();
+    let meta = snapshot(record(300)).meta.into();
     for (name, request) in [
         ("append", RaftRequest::Append(append.clone())),
         ("packed-append", RaftRequest::PackedAppend(append)),
@@ -136,14 +137,14 @@ fn responses_keep_their_bytes() {
     let no_vote = decode_vote((0, 0));
     let rank = CandidateRank { may_lead: true, last: Some((3, 303)), member: MEMBER };
     for (name, response) in [
-        ("success", RaftResponse::Append(AppendEntriesResponse::Success)),
-        ("partial-success", RaftResponse::Append(AppendEntriesResponse::PartialSuccess(last))),
-        ("conflict", RaftResponse::Append(AppendEntriesResponse::Conflict)),
-        ("higher-vote", RaftResponse::Append(AppendEntriesResponse::HigherVote(vote))),
-        ("vote-granted", RaftResponse::Vote(VoteResponse::new(Vote::new(4, 1), None, true))),
-        ("vote-refused", RaftResponse::Vote(VoteResponse::new(vote, last, false))),
-        ("vote-for-nobody", RaftResponse::Vote(VoteResponse::new(no_vote, last, false))),
-        ("snapshot", RaftResponse::InstallSnapshot(SnapshotResponse::new(vote))),
+        ("success", RaftResponse::Append(AppendResponse::Success)),
+        ("partial-success", RaftResponse::Append(AppendResponse::PartialSuccess(last))),
+        ("conflict", RaftResponse::Append(AppendResponse::Conflict)),
+        ("higher-vote", RaftResponse::Append(AppendResponse::HigherVote(vote))),
+        ("vote-granted", RaftResponse::Vote(VoteResponse::new(Vote::new(4, 1), None, true).into())),
+        ("vote-refused", RaftResponse::Vote(VoteResponse::new(vote, last, false).into())),
+        ("vote-for-nobody", RaftResponse::Vote(VoteResponse::new(no_vote, last, false).into())),
+        ("snapshot", RaftResponse::InstallSnapshot(SentSnapshotResponse { vote })),
         ("pre-vote-ready", RaftResponse::PreVote(Candidacy::Ready { last: rank.last, member: MEMBER })),
         ("pre-vote-has-leader", RaftResponse::PreVote(Candidacy::HasLeader)),
         ("poll-follows", RaftResponse::Poll(VoterStance::Follows)),

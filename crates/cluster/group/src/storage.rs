@@ -11,16 +11,21 @@ use std::{
 
 use journal::{EntryId, Journal, JournalContents, JournalOp, Payload, StoredVote};
 use openraft::{
-    AnyError, CommittedLeaderId, Entry, EntryPayload, LogId, LogState, OptionalSend, Raft, RaftLogReader,
-    StorageError, StorageIOError, StoredMembership, Vote,
-    storage::{LogFlushed, RaftLogStorage},
+    LogIdOptionExt, LogState, OptionalSend, RaftLogReader,
+    storage::{IOFlushed, RaftLogStorage},
+    vote::leader_id_std::CommittedLeaderId,
 };
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot, watch};
 use transport::task;
 use wire::codec;
 
-use crate::{LogWrite, MemberAddress, Position, RaftProposal, Types, Unsynced, history, mark::AckMark};
+use crate::{
+    Entry, EntryPayload, LogId, LogWrite, Position, Raft, RaftProposal, StoredMembership, Types, Unsynced,
+    history,
+    mark::AckMark,
+    raft_types::{NOBODY, Vote},
+};
 
 /// The name of the [`AckMark`] in the member's directory.
 const MARK_FILE: &str = "log.mark";
@@ -37,7 +42,7 @@ const APPEND_BYTES: usize = 64 * 1024;
 /// A request that waits for the next sync.
 enum SyncWaiter {
     /// Appended entries, with the id of the last one.
-    Entries(LogWrite<Types>, EntryId),
+    Entries(LogWrite, EntryId),
     Other(oneshot::Sender<io::Result<()>>),
 }
 
@@ -69,11 +74,11 @@ fn sync_for_waiters(
 /// The stored Raft snapshot: the last applied entry, the membership and the state's position.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SnapshotRecord {
-    pub(crate) applied: Option<LogId<u64>>,
-    pub(crate) membership: StoredMembership<u64, MemberAddress>,
+    pub(crate) applied: Option<LogId>,
+    pub(crate) membership: StoredMembership,
     pub(crate) position: Position,
-    /// A snapshot whose installation is incomplete. It must be installed first, because the log up to it is
-    /// purged.
+    /// A snapshot whose installation is incomplete. It must be installed first, because the state may hold a part of it,
+    /// and released versions have purged the log up to it.
     #[serde(rename = "due")]
     pub(crate) pending: Option<Box<SnapshotRecord>>,
 }
@@ -123,7 +128,7 @@ impl RaftLogStore {
 
     /// Bounds the size of the journal's file and memory, because openraft only counts entries. Runs until
     /// Raft stops.
-    pub(crate) async fn compact(mut self, raft: &Raft<Types>) -> Option<()> {
+    pub(crate) async fn compact(mut self, raft: &Raft) -> Option<()> {
         loop {
             self.checkpoint_due.changed().await.ok()?;
             if !self.journal.wants_checkpoint() {
@@ -179,12 +184,26 @@ impl RaftLogStore {
         self.sync().await
     }
 
+    /// Drops all entries if they contradict the stored snapshot, as after a crash during its installation. openraft would refuse
+    /// such a log. Each of its committed entries is in the snapshot.
+    pub(crate) async fn drop_contradicted_entries(&mut self) -> io::Result<()> {
+        let Some(applied) = self.stored_snapshot()?.applied else { return Ok(()) };
+        let is_contradicted = self.journal.with_contents(|contents| {
+            contents.entries(0..u64::MAX).any(|(id, _)| contradicts_snapshot(*id, from_log_id(&applied)))
+        });
+        if is_contradicted {
+            self.truncate_after(None).await?;
+            self.purge(applied).await?;
+        }
+        Ok(())
+    }
+
     /// Returns the stored snapshot record.
     pub(crate) fn stored_snapshot(&self) -> io::Result<SnapshotRecord> {
         self.journal.with_contents(read_snapshot)
     }
 
-    fn read(&self, first: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry<Types>>> {
+    fn read(&self, first: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry>> {
         self.journal.with_contents(|contents| {
             let mut entries = Vec::new();
             let mut length_bytes = 0;
@@ -213,12 +232,12 @@ pub(crate) fn read_snapshot(contents: &JournalContents) -> io::Result<SnapshotRe
     }
 }
 
-pub(crate) fn to_log_id(id: EntryId) -> LogId<u64> {
+pub(crate) fn to_log_id(id: EntryId) -> LogId {
     let (term, index) = id;
-    LogId::new(CommittedLeaderId::new(term, 0), index)
+    LogId::new(CommittedLeaderId::new(term), index)
 }
 
-fn from_log_id(log_id: &LogId<u64>) -> EntryId {
+fn from_log_id(log_id: &LogId) -> EntryId {
     (log_id.leader_id.term, log_id.index)
 }
 
@@ -227,37 +246,33 @@ const ORDERED: u64 = 1 << 63;
 
 /// Encodes a vote so that a later vote compares greater. The order is by term, and within a term: no
 /// candidate, a candidate, an elected leader.
-pub(crate) fn encode_vote(vote: &Vote<u64>) -> StoredVote {
-    let candidate = vote.leader_id.voted_for.map_or(0, |member| member + 1);
+pub(crate) fn encode_vote(vote: &Vote) -> StoredVote {
+    let candidate = vote.leader_id.voted_for.checked_add(1).unwrap_or(0);
     (ORDERED | vote.leader_id.term << 1 | u64::from(vote.committed), candidate)
 }
 
-pub(crate) fn decode_vote(stored: StoredVote) -> Vote<u64> {
+pub(crate) fn decode_vote(stored: StoredVote) -> Vote {
     let (encoded_term, candidate) = stored;
     if encoded_term & ORDERED == 0 {
         return history::decode_vote(encoded_term, candidate);
     }
-    let mut vote = Vote::new((encoded_term & !ORDERED) >> 1, 0);
-    vote.leader_id.voted_for = candidate.checked_sub(1);
-    vote.committed = encoded_term & 1 == 1;
-    vote
+    let vote = Vote::new((encoded_term & !ORDERED) >> 1, candidate.checked_sub(1).unwrap_or(NOBODY));
+    Vote { committed: encoded_term & 1 == 1, ..vote }
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
-pub(crate) fn log_write_error(error: io::Error) -> StorageError<u64> {
-    StorageIOError::write_logs(AnyError::error(&error)).into()
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
-fn log_read_error(error: io::Error) -> StorageError<u64> {
-    StorageIOError::read_logs(AnyError::error(&error)).into()
+/// Returns whether a log with this `entry` belongs to another history than a snapshot up to `applied`.
+#[must_use]
+pub fn contradicts_snapshot(entry: EntryId, applied: EntryId) -> bool {
+    let (term, index) = entry;
+    let (applied_term, applied_index) = applied;
+    (index <= applied_index && term > applied_term) || (index >= applied_index && term < applied_term)
 }
 
 impl RaftLogReader<Types> for RaftLogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
-    ) -> Result<Vec<Entry<Types>>, StorageError<u64>> {
+    ) -> io::Result<Vec<Entry>> {
         let first = match range.start_bound() {
             Bound::Included(first) => *first,
             Bound::Excluded(before) => before + 1,
@@ -268,22 +283,25 @@ impl RaftLogReader<Types> for RaftLogStore {
             Bound::Excluded(end) => *end,
             Bound::Unbounded => u64::MAX,
         };
-        self.read(first, end, usize::MAX).map_err(log_read_error)
+        self.read(first, end, usize::MAX)
     }
 
-    async fn limited_get_log_entries(
-        &mut self,
-        first: u64,
-        end: u64,
-    ) -> Result<Vec<Entry<Types>>, StorageError<u64>> {
-        self.read(first, end, APPEND_BYTES).map_err(log_read_error)
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        Ok(self
+            .journal
+            .with_contents(|contents| contents.vote)
+            .map(|vote| self.unsynced.startup_vote(decode_vote(vote))))
+    }
+
+    async fn limited_get_log_entries(&mut self, first: u64, end: u64) -> io::Result<Vec<Entry>> {
+        self.read(first, end, APPEND_BYTES)
     }
 }
 
 impl RaftLogStorage<Types> for RaftLogStore {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError<u64>> {
+    async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
         let [purged, last] = self
             .journal
             .with_contents(|contents| [contents.purged, contents.last()])
@@ -295,45 +313,38 @@ impl RaftLogStorage<Types> for RaftLogStore {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<(), StorageError<u64>> {
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         self.journal.stage(|_| [JournalOp::Vote(encode_vote(vote))]);
-        self.sync().await.map_err(log_write_error)
+        self.sync().await
     }
 
-    async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError<u64>> {
-        Ok(self
-            .journal
-            .with_contents(|contents| contents.vote)
-            .map(|vote| self.unsynced.startup_vote(decode_vote(vote))))
-    }
-
-    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
+    async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         let Some(committed) = committed else { return Ok(()) };
         // The commit index only speeds up a restart and may be stale, so it is written with the next sync.
         self.journal.stage(|_| [JournalOp::Commit(from_log_id(&committed))]);
         Ok(())
     }
 
-    async fn read_committed(&mut self) -> Result<Option<LogId<u64>>, StorageError<u64>> {
+    async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
         Ok(self.journal.with_contents(|contents| contents.committed).map(to_log_id))
     }
 
-    async fn append<I>(&mut self, entries: I, flushed: LogFlushed<Types>) -> Result<(), StorageError<u64>>
+    async fn append<I>(&mut self, entries: I, flushed: IOFlushed<Types>) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + OptionalSend,
+        I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let entries: Vec<Entry<Types>> = entries.into_iter().collect();
+        let entries: Vec<Entry> = entries.into_iter().collect();
         let Some(last) = entries.last().map(|entry| from_log_id(&entry.log_id)) else {
-            flushed.log_io_completed(Ok(()));
+            flushed.io_completed(Ok(()));
             return Ok(());
         };
         if self.journal.with_contents(JournalContents::payload_bytes) > HELD_BYTES_MAX {
-            return Err(log_write_error(io::Error::other(
+            return Err(io::Error::other(
                 "2 GiB of log entries are waiting to be applied; upgrade to the leader's version",
-            )));
+            ));
         }
-        let append = |entry: &Entry<Types>| {
+        let append = |entry: &Entry| {
             let payload = match &entry.payload {
                 EntryPayload::Normal(proposal) => Payload::Change(Arc::clone(&proposal.0)),
                 control => Payload::Control(Arc::new(codec::encode(control).into())),
@@ -342,21 +353,21 @@ impl RaftLogStorage<Types> for RaftLogStore {
         };
         self.journal.stage(|_| entries.iter().map(append));
         let vote = self.journal.with_contents(|contents| contents.vote).map(decode_vote);
-        let syncing = self.unsynced.begin(vote.as_ref(), &entries, flushed);
-        self.enqueue(SyncWaiter::Entries(syncing, last)).await.map_err(log_write_error)
+        let start = |write| self.enqueue(SyncWaiter::Entries(write, last));
+        self.unsynced.write(vote, entries, flushed, start).await
     }
 
-    async fn truncate(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
+    async fn truncate_after(&mut self, last_kept: Option<LogId>) -> io::Result<()> {
         // Wait for syncs in flight, which would otherwise rewrite the mark after it is cleared.
-        self.sync().await.map_err(log_write_error)?;
+        self.sync().await?;
         let mark = Arc::clone(&self.mark);
         let cleared = task::spawn_blocking(move || mark.clear()).await;
-        cleared.map_err(io::Error::other).flatten().map_err(log_write_error)?;
-        self.journal.stage(|_| [JournalOp::Truncate(log_id.index)]);
+        cleared.map_err(io::Error::other).flatten()?;
+        self.journal.stage(|_| [JournalOp::Truncate(last_kept.next_index())]);
         Ok(())
     }
 
-    async fn purge(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
+    async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         self.journal.stage(|_| [JournalOp::Purge(from_log_id(&log_id))]);
         Ok(())
     }
@@ -374,7 +385,7 @@ mod tests {
         RaftLogStore::open(Journal::resume(Box::new(file), recovered)?, 7, dir, Unsynced::of(7))
     }
 
-    fn elected(term: u64, member: u64) -> Vote<u64> {
+    fn elected(term: u64, member: u64) -> Vote {
         Vote { committed: true, ..Vote::new(term, member) }
     }
 
@@ -386,6 +397,32 @@ mod tests {
         for (record, stored) in [(80, 80), (84, 84), (81, 84), (85, 85)] {
             storage.store_snapshot(at(record)).await.expect("a good disk");
             assert_eq!(storage.stored_snapshot().expect("readable"), at(stored));
+        }
+    }
+
+    #[tokio::test]
+    async fn only_a_log_that_contradicts_the_snapshot_is_dropped() {
+        for (terms, last) in [
+            (&[1, 1][..], (1, 1)),
+            (&[1, 1, 2], (2, 2)),
+            (&[1, 2, 2, 3], (3, 3)),
+            (&[1, 1, 1], (2, 2)),
+            (&[1, 1, 1, 1], (2, 2)),
+            (&[1, 3], (2, 2)),
+            (&[1, 1, 3, 3], (2, 2)),
+        ] {
+            let dir = tempfile::tempdir().expect("a temporary directory");
+            let mut storage = open(dir.path()).expect("a fresh directory");
+            let blank = |(index, term): (u64, &u64)| Entry {
+                log_id: to_log_id((*term, index)),
+                payload: EntryPayload::Blank,
+            };
+            storage.append((0..).zip(terms).map(blank), IOFlushed::noop()).await.expect("a good disk");
+            let record = SnapshotRecord { applied: Some(to_log_id((2, 2))), ..SnapshotRecord::default() };
+            storage.store_snapshot(record).await.expect("a good disk");
+            storage.drop_contradicted_entries().await.expect("a good disk");
+            assert_eq!(storage.last(), Some(last), "{terms:?}");
+            assert!(!storage.has_lost_entries(), "{terms:?}");
         }
     }
 

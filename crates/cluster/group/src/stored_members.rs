@@ -3,10 +3,10 @@
 use std::{collections::BTreeMap, io};
 
 use journal::{JournalContents, Payload};
-use openraft::{EntryPayload, Membership};
+use openraft::Membership;
 use wire::codec;
 
-use crate::{MemberAddress, Types, storage::read_snapshot};
+use crate::{EntryPayload, MemberAddress, storage::read_snapshot};
 
 /// Returns the address of each member in the newest membership of the log, by member number.
 ///
@@ -17,12 +17,12 @@ pub fn stored_members(journal: &JournalContents) -> io::Result<BTreeMap<u64, Str
         membership.nodes().map(|(number, address)| (*number, address.0.clone())).collect()
     };
     let stored = read_snapshot(journal)?;
-    // Raft purges the log up to a snapshot before that is installed.
+    // Released versions purge the log up to a snapshot before that is installed.
     let snapshot = stored.pending.as_deref().unwrap_or(&stored);
     let first = snapshot.applied.map_or(0, |applied| applied.index + 1);
     for (_, payload) in journal.entries(first..u64::MAX).rev() {
         if let Payload::Control(bytes) = payload
-            && let EntryPayload::<Types>::Membership(membership) =
+            && let EntryPayload::Membership(membership) =
                 codec::decode("entry of Raft", bytes, bytes.len()).map_err(io::Error::other)?
         {
             return Ok(addresses(&membership));

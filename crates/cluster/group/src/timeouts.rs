@@ -9,12 +9,12 @@ use std::{
 
 /// The leader's heartbeat interval.
 pub const HEARTBEAT_MS: u64 = 150;
-/// openraft's election timeouts. Its timer is off, but a follower refuses to vote for `ELECTION_MS.end` after the leader's
-/// last message.
+/// The range of election timeouts. openraft's timer is off, but a follower refuses to vote for `ELECTION_MS.end` after the
+/// leader's last message.
 pub const ELECTION_MS: std::ops::Range<u64> = 250..350;
 
 const HEARTBEAT: Duration = Duration::from_millis(HEARTBEAT_MS);
-const LEASE: Duration = Duration::from_millis(ELECTION_MS.end);
+pub(crate) const LEASE: Duration = Duration::from_millis(ELECTION_MS.end);
 /// [`MeasuredDelays::overdue_after`] without any delays.
 const OVERDUE_AFTER: Duration = Duration::from_secs(2);
 /// Longer measurements count as these, so that the timeouts are bounded.
@@ -67,12 +67,17 @@ impl MeasuredDelays {
         self.extend(HEARTBEAT)
     }
 
+    /// A read may have to wait for one heartbeat to end, and then for its own.
+    pub(crate) fn read_timeout(self) -> Duration {
+        2 * self.append_timeout()
+    }
+
     pub(crate) fn poll_timeout(self) -> Duration {
         HEARTBEAT + self.round_trip * 3 / 2 + self.stall
     }
 
-    /// The longest silence of a leader that does not stall. openraft checks its timer every 1.5 intervals, and sends no
-    /// heartbeat before the last one is answered.
+    /// The longest silence of a leader that does not stall. A leader with openraft 0.9 checks its timer every
+    /// 1.5 intervals. No leader sends a heartbeat before the last one is answered.
     pub(crate) fn heartbeat_gap(self) -> Duration {
         HEARTBEAT * 3 / 2 + self.round_trip
     }

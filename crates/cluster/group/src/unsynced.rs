@@ -1,15 +1,22 @@
 //! Lets the leader replicate an entry while its own disk is still writing it.
 //!
-//! openraft would wait for the leader's disk first, so this module reports the write as complete immediately.
-//! Until the write really completes, the entry is neither applied nor announced as committed. A crash of the
-//! leader in that window may lose the entry, but no client has been told of it.
+//! This module reports such a write to openraft as complete immediately, so that Raft goes on. Until the write
+//! really completes, the entry is neither applied nor announced as committed. A crash of the leader in that window may lose
+//! the entry, but no client has been told of it.
+//!
+//! Every other write holds Raft up until it is on disk. openraft takes a report to cover all earlier writes, so no write
+//! may be reported early while another kind is in flight.
 
 use std::{io, sync::Arc};
 
-use openraft::{RaftLogId, RaftTypeConfig, Vote, entry::RaftPayload, storage::LogFlushed};
+use openraft::{
+    RaftTypeConfig, entry::RaftEntry, errors::Unreachable, raft::AppendEntriesRequest, storage::IOFlushed,
+};
 use tokio::sync::watch;
 
-/// Tracks the entries that Raft considers written but that may not be on this member's disk yet.
+use crate::raft_types::Vote;
+
+/// Tracks the entries that Raft can read but that may not be on this member's disk yet.
 #[derive(Debug, Clone)]
 pub struct Unsynced {
     member: u64,
@@ -25,21 +32,13 @@ struct WritesInFlight {
 }
 
 /// A write in flight. [`LogWrite::complete`] notifies its waiters.
-pub struct LogWrite<C: RaftTypeConfig>(WriteCompletion<C>);
-
-enum WriteCompletion<C: RaftTypeConfig> {
-    Raft(LogFlushed<C>),
-    Early(EarlyAck),
-}
-
-/// A write, starting at index `first`, that was already reported to Raft as complete.
-struct EarlyAck {
+pub struct LogWrite {
     unsynced: Unsynced,
     first: u64,
     outcome: io::Result<()>,
 }
 
-impl Drop for EarlyAck {
+impl Drop for LogWrite {
     fn drop(&mut self) {
         self.unsynced.in_flight.send_modify(|in_flight| {
             if let Some(slot) = in_flight.firsts.iter().position(|first| *first == self.first) {
@@ -52,13 +51,10 @@ impl Drop for EarlyAck {
     }
 }
 
-impl<C: RaftTypeConfig> LogWrite<C> {
+impl LogWrite {
     /// Reports the result of the write.
-    pub fn complete(self, outcome: io::Result<()>) {
-        match self.0 {
-            WriteCompletion::Raft(flushed) => flushed.log_io_completed(outcome),
-            WriteCompletion::Early(mut ack) => ack.outcome = outcome,
-        }
+    pub fn complete(mut self, outcome: io::Result<()>) {
+        self.outcome = outcome;
     }
 }
 
@@ -68,41 +64,59 @@ impl Unsynced {
         Self { member, in_flight: Arc::new(watch::Sender::default()) }
     }
 
-    fn leads(&self, vote: &Vote<u64>) -> bool {
-        vote.committed && vote.leader_id.voted_for() == Some(self.member)
+    fn leads(&self, vote: &Vote) -> bool {
+        vote.committed && vote.leader_id.voted_for == self.member
     }
 
     /// Adjusts the stored vote at startup. A former leader must be elected again, because followers may hold
     /// entries of its term that its disk lost. Resuming that term would assign the same indices to different
     /// entries.
     #[must_use]
-    pub fn startup_vote(&self, mut vote: Vote<u64>) -> Vote<u64> {
+    pub fn startup_vote(&self, mut vote: Vote) -> Vote {
         vote.committed &= !self.leads(&vote);
         vote
     }
 
-    /// Registers a write of `entries`, which must already be readable. If `vote` makes this member the
-    /// leader, reports the write to Raft as complete, so that replication starts. A membership change waits
-    /// for the disk, because the next one must not start before it is committed.
-    pub fn begin<C: RaftTypeConfig<NodeId = u64>>(
+    /// Writes `entries`, which must already be readable. `start` hands the write to the disk.
+    ///
+    /// If `vote` makes this member the leader, does not wait for the disk. A membership change always waits, because the
+    /// next one must not start before it is committed.
+    ///
+    /// # Errors
+    /// Fails if `start` fails, or if a write has failed.
+    pub async fn write<C: RaftTypeConfig, F: Future<Output = io::Result<()>>>(
         &self,
-        vote: Option<&Vote<u64>>,
-        entries: &[C::Entry],
-        flushed: LogFlushed<C>,
-    ) -> LogWrite<C> {
-        let leads = vote.is_some_and(|vote| self.leads(vote));
-        let first = entries.first().map(|entry| entry.get_log_id().index);
-        let Some(first) = first.filter(|_| {
-            leads
+        vote: Option<Vote>,
+        entries: Vec<C::Entry>,
+        flushed: IOFlushed<C>,
+        start: impl FnOnce(LogWrite) -> F,
+    ) -> io::Result<()> {
+        if let Some(first) = entries.first().map(RaftEntry::index) {
+            let is_early = vote.is_some_and(|vote| self.leads(&vote))
                 && entries.iter().all(|entry| entry.get_membership().is_none())
-                && self.in_flight.borrow().failed.is_none()
-        }) else {
-            return LogWrite(WriteCompletion::Raft(flushed));
-        };
-        self.in_flight.send_modify(|in_flight| in_flight.firsts.push(first));
-        flushed.log_io_completed(Ok(()));
-        let outcome = Err(io::Error::other("the log writer has stopped"));
-        LogWrite(WriteCompletion::Early(EarlyAck { unsynced: self.clone(), first, outcome }))
+                && self.in_flight.borrow().failed.is_none();
+            self.in_flight.send_modify(|in_flight| in_flight.firsts.push(first));
+            let outcome = Err(io::Error::other("the log writer has stopped"));
+            start(LogWrite { unsynced: self.clone(), first, outcome }).await?;
+            if !is_early {
+                self.until_synced(u64::MAX).await?;
+            }
+        }
+        flushed.io_completed(Ok(()));
+        Ok(())
+    }
+
+    /// Waits until the entries that `request` announces as committed are on disk. A leader with a stalled disk blocks here, so
+    /// its heartbeats stop and another leader is elected.
+    ///
+    /// # Errors
+    /// Fails if a write has failed.
+    pub async fn until_sendable<C: RaftTypeConfig>(
+        &self,
+        request: &AppendEntriesRequest<C>,
+    ) -> Result<(), Unreachable<C>> {
+        let Some(committed) = &request.leader_commit else { return Ok(()) };
+        self.until_synced(committed.index).await.map_err(|error| Unreachable::new(&error))
     }
 
     /// Waits until all entries up to index `last` are on disk.

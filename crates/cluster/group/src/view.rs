@@ -1,17 +1,18 @@
 //! Reports the group's members and its leader, as the local member sees them.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use openraft::{RaftMetrics, metrics::RaftServerMetrics};
+use openraft::{Instant, RaftMetrics, ServerState, async_runtime::WatchReceiver, metrics::RaftServerMetrics};
+use openraft_rt_tokio::TokioWatchReceiver;
 use tokio::sync::watch;
 
-use crate::{MemberAddress, REJOIN_ADVICE};
+use crate::{REJOIN_ADVICE, StoredMembership, Types, raft_types::Vote};
 
 /// A member that lacks at most this many log entries counts as caught up.
 pub(crate) const CAUGHT_UP_LAG: u64 = 64;
 
 /// Returns whether `member` has answered the leader in this term, and lacks at most `lag` log entries.
-pub(crate) fn lags_at_most(metrics: &RaftMetrics<u64, MemberAddress>, member: u64, lag: u64) -> bool {
+pub(crate) fn lags_at_most(metrics: &RaftMetrics<Types>, member: u64, lag: u64) -> bool {
     let matched = metrics.replication.as_ref().and_then(|replication| *replication.get(&member)?);
     matched.is_some_and(|matched| matched.index + lag >= metrics.last_log_index.unwrap_or(0))
 }
@@ -80,12 +81,44 @@ impl View {
     }
 }
 
+/// The part of Raft's metrics that a [`View`] shows. The rest changes with every message from the leader.
+#[derive(Clone, PartialEq)]
+struct ShownMetrics {
+    vote: Vote,
+    state: ServerState,
+    leader: Option<u64>,
+    membership: Arc<StoredMembership>,
+}
+
+/// Waits until the shown metrics differ from `seen`. Returns `false` if Raft has stopped. Cancel-safe.
+async fn until_shown_changes(
+    server: &mut TokioWatchReceiver<RaftServerMetrics<Types>>,
+    seen: &mut Option<ShownMetrics>,
+) -> bool {
+    while server.changed().await.is_ok() {
+        let server = server.borrow_watched();
+        let shown = ShownMetrics {
+            vote: server.vote,
+            state: server.state,
+            leader: server.current_leader,
+            membership: Arc::clone(&server.membership_config),
+        };
+        // Raft publishes its end before the reason, and closes the channel after both.
+        if shown.state != ServerState::Shutdown && seen.as_ref() != Some(&shown) {
+            *seen = Some(shown);
+            return true;
+        }
+    }
+    false
+}
+
 /// A subscription to changes of the [`View`].
 #[derive(Clone)]
 pub struct ViewWatch {
     own_number: u64,
-    server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
-    all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
+    server: TokioWatchReceiver<RaftServerMetrics<Types>>,
+    seen: Option<ShownMetrics>,
+    all: TokioWatchReceiver<RaftMetrics<Types>>,
     whereabouts: watch::Receiver<Whereabouts>,
     originality: watch::Receiver<Originality>,
     /// The term whose leader has fallen silent.
@@ -95,18 +128,18 @@ pub struct ViewWatch {
 impl ViewWatch {
     pub(crate) fn new(
         own_number: u64,
-        server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
-        all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
+        server: TokioWatchReceiver<RaftServerMetrics<Types>>,
+        all: TokioWatchReceiver<RaftMetrics<Types>>,
         whereabouts: watch::Receiver<Whereabouts>,
         originality: watch::Receiver<Originality>,
         lost_term: watch::Receiver<Option<u64>>,
     ) -> Self {
-        Self { own_number, server, all, whereabouts, originality, lost_term }
+        Self { own_number, server, seen: None, all, whereabouts, originality, lost_term }
     }
 
     #[must_use]
     pub fn now(&self) -> View {
-        let server = self.server.borrow();
+        let server = self.server.borrow_watched();
         let whereabouts = self.whereabouts.borrow();
         let members = server.membership_config.nodes().map(|(number, address)| Member {
             number: *number,
@@ -126,13 +159,22 @@ impl ViewWatch {
     /// Returns the addresses that the log records, by member number.
     #[must_use]
     pub fn recorded(&self) -> BTreeMap<u64, String> {
-        let server = self.server.borrow();
+        let server = self.server.borrow_watched();
         server.membership_config.nodes().map(|(number, address)| (*number, address.0.clone())).collect()
     }
 
     /// Returns the index of the last entry that `member` has acknowledged to the local member as its leader.
     pub(crate) fn acknowledged(&self, member: u64) -> Option<u64> {
-        self.all.borrow().replication.as_ref()?.get(&member)?.map(|matched| matched.index)
+        self.all.borrow_watched().replication.as_ref()?.get(&member)?.map(|matched| matched.index)
+    }
+
+    /// Returns how long ago a majority last confirmed the local member as its leader.
+    pub(crate) fn confirmed_ago(&self) -> Option<Duration> {
+        let all = self.all.borrow_watched();
+        if all.membership_config.voter_ids().eq([self.own_number]) {
+            return Some(Duration::ZERO);
+        }
+        all.last_quorum_acked.map(|at| at.into_inner().elapsed())
     }
 
     /// Waits until the view has changed since the last call. Returns `false` if the member has stopped.
@@ -140,7 +182,7 @@ impl ViewWatch {
     pub async fn changed(&mut self) -> bool {
         tokio::select! {
             biased;
-            changed = self.server.changed() => changed.is_ok(),
+            is_running = until_shown_changes(&mut self.server, &mut self.seen) => is_running,
             Ok(()) = self.whereabouts.changed() => true,
             Ok(()) = self.lost_term.changed() => true,
         }
@@ -150,7 +192,7 @@ impl ViewWatch {
     /// the local member is the leader.
     #[must_use]
     pub fn lags(&self) -> Vec<(u64, u64)> {
-        let all = self.all.borrow();
+        let all = self.all.borrow_watched();
         let last = all.last_log_index.unwrap_or(0);
         let replication = all.replication.iter().flatten();
         replication
@@ -161,25 +203,25 @@ impl ViewWatch {
     /// Returns whether `member` has nearly the whole log. Only the leader knows that of any member.
     #[must_use]
     pub fn is_caught_up(&self, member: u64) -> bool {
-        lags_at_most(&self.all.borrow(), member, CAUGHT_UP_LAG)
+        lags_at_most(&self.all.borrow_watched(), member, CAUGHT_UP_LAG)
     }
 
     /// Returns whether a change of the voters has taken only its first step, so that the old and the new voters must both
     /// have a majority.
     #[must_use]
     pub fn is_between_steps(&self) -> bool {
-        self.server.borrow().membership_config.membership().get_joint_config().len() > 1
+        self.server.borrow_watched().membership_config.membership().get_joint_config().len() > 1
     }
 
     /// Returns whether `member` is among the old or the new voters.
     pub(crate) fn votes(&self, member: u64) -> bool {
-        self.server.borrow().membership_config.voter_ids().any(|voter| voter == member)
+        self.server.borrow_watched().membership_config.voter_ids().any(|voter| voter == member)
     }
 
     /// Returns the fatal error that stopped the local member, if any.
     #[must_use]
     pub fn failed(&self) -> Option<String> {
         let as_copy = self.originality.borrow().failure();
-        as_copy.or_else(|| self.all.borrow().running_state.as_ref().err().map(ToString::to_string))
+        as_copy.or_else(|| self.all.borrow_watched().running_state.as_ref().err().map(ToString::to_string))
     }
 }

@@ -15,10 +15,12 @@ use std::{
 };
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use group::{Group, GroupCaller, GroupError, MemberConfig, ReplicatedState, StateApplyError, StateFailure};
 use journal::{DirectFile, Journal, Recovered};
 use tempfile::TempDir;
 use tokio::{
+    sync::watch,
     task::{AbortHandle, JoinSet},
     time::timeout,
 };
@@ -36,6 +38,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 const POLL_PAUSE: Duration = Duration::from_millis(1);
 /// The number of log entries that a member retains.
 const RETAINED: u64 = 50;
+/// The proposal whose response a member holds back.
+const HELD: &[u8] = b"a proposal whose response is late";
 
 /// The proposals that a member applied. The list survives a restart of the member.
 #[derive(Clone, Default)]
@@ -46,6 +50,19 @@ struct AppliedProposals {
     stalls_next_copy: Arc<AtomicBool>,
     /// The number of the member's states that have not been dropped.
     open_states: Arc<AtomicUsize>,
+    answering: watch::Sender<Answering>,
+}
+
+/// How a member answers Raft's messages.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Answering {
+    #[default]
+    All,
+    /// It stores the proposal [`HELD`], and then goes on to `Nothing`.
+    UntilHeld,
+    Nothing,
+    /// It sends the response that it has held back, and no other.
+    OnlyHeld,
 }
 
 impl AppliedProposals {
@@ -176,17 +193,20 @@ impl LoopbackMember {
         let address = listener.local_address().to_string();
         let group = open(dir, number, &address, applied).await.expect("a valid log");
         let local = group.clone();
+        let answering = applied[usize::try_from(number).expect("small")].answering.clone();
         let serving = tokio::spawn(async move {
             // Aborting this task also aborts the connections, which frees the port.
             let mut connections = JoinSet::new();
             while let Some(connection) = listener.accept().await {
                 let local = local.clone();
+                let answering = answering.clone();
                 connections.spawn(async move {
                     let caller = Arc::new(GroupCaller::new(connection.clone()));
                     let mut streams = JoinSet::new();
                     while let Ok(mut stream) = connection.accept_stream().await {
                         let local = local.clone();
                         let caller = Arc::clone(&caller);
+                        let answering = answering.clone();
                         streams.spawn(async move {
                             let length_bytes = match stream.opening().await {
                                 Ok(Opening::Group(GroupRequest::Log { length_bytes })) => length_bytes,
@@ -201,10 +221,21 @@ impl LoopbackMember {
                                 .read_message(&caller, &mut stream.reader, length_bytes)
                                 .await
                                 .expect("a message");
+                            let mode = *answering.borrow();
+                            if matches!(mode, Answering::Nothing | Answering::OnlyHeld) {
+                                return std::future::pending().await;
+                            }
                             let response = match local.handle_message(&caller, &message).await {
                                 Ok(response) => GroupResponse::Log(response),
                                 Err(error) => GroupResponse::Refused(error.to_string()),
                             };
+                            if mode == Answering::UntilHeld
+                                && message.windows(HELD.len()).any(|part| part == HELD)
+                            {
+                                answering.send_replace(Answering::Nothing);
+                                let _ =
+                                    answering.subscribe().wait_for(|mode| *mode != Answering::Nothing).await;
+                            }
                             // The requester may have timed out.
                             let _ = stream.writer.send(&response).await;
                         });
@@ -477,6 +508,53 @@ async fn a_successor_in_a_group_of_five_wins_its_first_election() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_response_that_is_older_than_the_retry_of_its_append_does_not_count() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (members, applied) = group_of(2, &dir).await;
+    let leader = propose(&members, &applied[0], 1).await;
+    let group = &members[leader].as_ref().expect("the member is running").group;
+    let answering = &applied[1 - leader].answering;
+    answering.send_replace(Answering::UntilHeld);
+    let reads = async {
+        until("the follower stores the proposal", || *answering.borrow() == Answering::Nothing).await;
+        // A read waits longer than an append, so Raft retries the append meanwhile.
+        assert!(group.confirm_read().await.is_err());
+        answering.send_replace(Answering::OnlyHeld);
+        assert!(group.confirm_read().await.is_err());
+    };
+    tokio::select! {
+        () = reads => {}
+        // A busy machine may elect the follower, which commits the proposal.
+        proposed = group.propose(HELD.to_vec()) => assert!(!group.views().now().leads, "{proposed:?}"),
+    }
+    for member in members.into_iter().flatten() {
+        member.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn appends_do_not_change_a_followers_view() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (members, applied) = group_of(3, &dir).await;
+    let quiet = async {
+        // The view changes in an election, and while the members find each other.
+        loop {
+            let follower = (propose(&members, &applied[0], 1).await + 1) % 3;
+            let mut views = members[follower].as_ref().expect("the member is running").group.views();
+            while views.changed().now_or_never().is_some() {}
+            propose(&members, &applied[follower], 3).await;
+            if views.changed().now_or_never().is_none() {
+                break;
+            }
+        }
+    };
+    timeout(TIMEOUT, quiet).await.expect("appends without a change");
+    for member in members.into_iter().flatten() {
+        member.stop().await;
+    }
+}
+
 /// Returns a group of three whose leader has taken only the first step in removing the member `distance` places after
 /// itself, and that member's number.
 async fn group_between_steps(dir: &TempDir, distance: usize) -> (Vec<Option<LoopbackMember>>, u64) {
@@ -538,7 +616,8 @@ async fn greet_and_campaign(
 ) -> [GroupResponse; 2] {
     #[derive(serde::Serialize)]
     enum SentRequest {
-        Vote(openraft::raft::VoteRequest<u64>),
+        /// The vote, and the term and index of the last entry.
+        Vote(openraft::Vote<group::LeaderId>, Option<(u64, u64)>),
     }
     let shared = SecretKey::from_seed(&KEY);
     let connection =
@@ -550,8 +629,8 @@ async fn greet_and_campaign(
     let proof = transport::member_proof::ProvingEnd::Caller.prove(&connection, key);
     let greeting = wire::group::MemberGreeting { member, run: 3, proof, ..Default::default() };
     let greeted = call(GroupRequest::Greet(Box::new(greeting)), Vec::new()).await;
-    let vote = openraft::raft::VoteRequest::new(openraft::Vote::new(1000, candidate), None);
-    let message = wire::codec::encode(&(to, SentRequest::Vote(vote)));
+    let vote = openraft::Vote::new(1000, candidate);
+    let message = wire::codec::encode(&(to, SentRequest::Vote(vote, None)));
     [greeted, call(GroupRequest::Log { length_bytes: message.len() as u64 }, vec![message.into()]).await]
 }
 

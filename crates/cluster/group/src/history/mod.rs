@@ -12,11 +12,13 @@ use std::{fs, io, path::Path, sync::Arc};
 
 use bytes::Bytes;
 use journal::{JournalOp, Payload};
-use openraft::{EntryPayload, Vote};
 use wire::codec;
 
 use self::replay::ReplayedLog;
-use crate::Types;
+use crate::{
+    EntryPayload,
+    raft_types::{NOBODY, Vote},
+};
 
 /// The subdirectory of a member's directory that holds the chunk files.
 const LOG_DIR: &str = "log";
@@ -34,7 +36,7 @@ pub fn read_log(member_dir: &Path) -> io::Result<Vec<JournalOp>> {
     operations.extend(state.purged.map(JournalOp::Purge));
     operations.extend(state.snapshot.map(|bytes| JournalOp::Snapshot(bytes.into())));
     for (id, bytes) in entries.into_values() {
-        let decoded = codec::decode::<EntryPayload<Types>>("change", &bytes, bytes.len());
+        let decoded = codec::decode::<EntryPayload>("change", &bytes, bytes.len());
         let payload = match decoded.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))? {
             EntryPayload::Normal(change) => Payload::Change(change.0),
             _ => Payload::Control(Arc::new(bytes.into())),
@@ -66,8 +68,6 @@ pub(crate) fn remove_log(member_dir: &Path) -> io::Result<()> {
 ///
 /// It counts as an uncommitted vote for a candidate that may not exist. The member then votes for no other candidate
 /// in that term, but follows any leader.
-pub(crate) fn decode_vote(term: u64, candidate: u64) -> Vote<u64> {
-    let mut vote = Vote::new(term, 0);
-    vote.leader_id.voted_for = candidate.checked_sub(1);
-    vote
+pub(crate) fn decode_vote(term: u64, candidate: u64) -> Vote {
+    Vote::new(term, candidate.checked_sub(1).unwrap_or(NOBODY))
 }

@@ -1,4 +1,4 @@
-//! Models Raft's membership as openraft has it.
+//! Models Raft's membership as the crate `group` has it.
 //!
 //! A configuration takes effect when it is appended. A change of voters appends a joint configuration, and once that is
 //! committed, the new one. Whichever leader finds a committed joint configuration completes it. A leader learns that it is

@@ -4,20 +4,21 @@
 use std::{
     collections::BTreeMap,
     fmt::Debug,
+    io,
     ops::RangeBounds,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
+use futures_util::{Stream, TryStreamExt};
 use group::Unsynced;
 use openraft::{
-    AnyError, AsyncRuntime, Entry, EntryPayload, Instant as _, LogId, LogState, RaftLogReader,
-    RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership, Vote,
-    storage::{LogFlushed, RaftLogStorage, RaftStateMachine},
+    AsyncRuntime, EntryPayload, Instant as _, LogIdOptionExt, LogState, RaftLogReader, RaftSnapshotBuilder,
+    storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine},
 };
 
 use super::{
-    AppendNumber, Types,
+    AppendNumber, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, Vote,
     runtime::{SeededRuntime, VirtualInstant, random_in},
 };
 
@@ -27,27 +28,26 @@ const SYNC_US_MAX: u64 = 10_000;
 /// A snapshot of the state.
 #[derive(Debug, Clone, Default)]
 struct SimSnapshot {
-    applied: Option<LogId<u64>>,
-    membership: StoredMembership<u64, openraft::EmptyNode>,
+    applied: Option<LogId>,
+    membership: StoredMembership,
     state: Vec<u64>,
 }
 
 impl SimSnapshot {
-    fn snapshot(&self) -> Snapshot<Types> {
-        let snapshot_id = self.applied.map_or_else(String::new, |applied| applied.to_string());
+    fn snapshot(&self) -> Snapshot {
         let last_log_id = self.applied;
         let last_membership = self.membership.clone();
-        let meta = SnapshotMeta { last_log_id, last_membership, snapshot_id };
-        Snapshot { meta, snapshot: Box::new(self.state.clone()) }
+        let meta = SnapshotMeta { last_log_id, last_membership };
+        Snapshot { meta, snapshot: self.state.clone() }
     }
 }
 
 #[derive(Debug, Default)]
 struct DiskImage {
-    vote: Option<Vote<u64>>,
-    log: BTreeMap<u64, Entry<Types>>,
-    purged: Option<LogId<u64>>,
-    committed: Option<LogId<u64>>,
+    vote: Option<Vote>,
+    log: BTreeMap<u64, Entry>,
+    purged: Option<LogId>,
+    committed: Option<LogId>,
     snapshot: Option<SimSnapshot>,
     /// The index of the first entry that a crash may lose.
     unsynced: u64,
@@ -55,6 +55,18 @@ struct DiskImage {
     busy_until: Option<VirtualInstant>,
     /// Incremented at each crash, so that writes of earlier incarnations are ignored.
     incarnation: u64,
+}
+
+impl DiskImage {
+    fn drop_contradicted_entries(&mut self) {
+        let Some(applied) = self.snapshot.as_ref().and_then(|snapshot| snapshot.applied) else { return };
+        let id = |log_id: LogId| (log_id.leader_id.term, log_id.index);
+        if self.log.values().any(|entry| group::contradicts_snapshot(id(entry.log_id), id(applied))) {
+            self.log.clear();
+            self.purged = Some(applied);
+            self.unsynced = applied.index + 1;
+        }
+    }
 }
 
 /// One incarnation's handle to the disk.
@@ -94,6 +106,7 @@ impl SimRaftDisk {
         // The commit index is written after the entries that it covers, so it is lost with them.
         files.committed = files.committed.filter(|committed| committed.index < first_lost);
         files.busy_until = None;
+        files.drop_contradicted_entries();
         Self {
             files: Arc::clone(&self.files),
             incarnation: files.incarnation,
@@ -101,14 +114,13 @@ impl SimRaftDisk {
         }
     }
 
-    /// Stores a snapshot before it is installed. Raft purges the log first, and a crash may come between the
-    /// two steps.
-    pub(crate) async fn record_pending_snapshot(&self, pending: &Snapshot<Types>) {
+    /// Stores a snapshot before it is installed. After a crash, the member starts from that snapshot.
+    pub(crate) async fn record_pending_snapshot(&self, pending: &Snapshot) {
         self.sync().await;
         let Some(mut files) = self.files() else { return };
         let SnapshotMeta { last_log_id: applied, last_membership: membership, .. } = pending.meta.clone();
         if files.snapshot.as_ref().and_then(|stored| stored.applied) < applied {
-            files.snapshot = Some(SimSnapshot { applied, membership, state: (*pending.snapshot).clone() });
+            files.snapshot = Some(SimSnapshot { applied, membership, state: pending.snapshot.clone() });
         }
     }
 
@@ -134,10 +146,14 @@ impl SimRaftDisk {
 }
 
 impl RaftLogReader<Types> for SimRaftDisk {
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        Ok(self.files().and_then(|files| files.vote).map(|vote| self.unsynced.startup_vote(vote)))
+    }
+
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + Send>(
         &mut self,
         range: RB,
-    ) -> Result<Vec<Entry<Types>>, StorageError<u64>> {
+    ) -> io::Result<Vec<Entry>> {
         let files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(files.log.range(range).map(|(_, entry)| entry.clone()).collect())
     }
@@ -146,7 +162,7 @@ impl RaftLogReader<Types> for SimRaftDisk {
 impl RaftLogStorage<Types> for SimRaftDisk {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError<u64>> {
+    async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
         let files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
         let last = files.log.last_key_value().map(|(_, entry)| entry.log_id);
         Ok(LogState { last_purged_log_id: files.purged, last_log_id: last.or(files.purged) })
@@ -156,7 +172,7 @@ impl RaftLogStorage<Types> for SimRaftDisk {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<(), StorageError<u64>> {
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         self.sync().await;
         if let Some(mut files) = self.files() {
             files.vote = Some(*vote);
@@ -164,51 +180,49 @@ impl RaftLogStorage<Types> for SimRaftDisk {
         Ok(())
     }
 
-    async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError<u64>> {
-        Ok(self.files().and_then(|files| files.vote).map(|vote| self.unsynced.startup_vote(vote)))
-    }
-
-    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
+    async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         if let Some(mut files) = self.files() {
             files.committed = committed;
         }
         Ok(())
     }
 
-    async fn read_committed(&mut self) -> Result<Option<LogId<u64>>, StorageError<u64>> {
+    async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
         Ok(self.files().and_then(|files| files.committed))
     }
 
-    async fn append<I>(&mut self, entries: I, flushed: LogFlushed<Types>) -> Result<(), StorageError<u64>>
+    async fn append<I>(&mut self, entries: I, flushed: IOFlushed<Types>) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + Send,
+        I: IntoIterator<Item = Entry> + Send,
         I::IntoIter: Send,
     {
-        let entries: Vec<Entry<Types>> = entries.into_iter().collect();
+        let entries: Vec<Entry> = entries.into_iter().collect();
         let end = entries.last().map_or(0, |entry| entry.log_id.index + 1);
         let vote = self.files().and_then(|files| files.vote);
         if let Some(mut files) = self.files() {
             files.log.extend(entries.iter().map(|entry| (entry.log_id.index, entry.clone())));
         }
-        let syncing = self.unsynced.begin(vote.as_ref(), &entries, flushed);
         let disk = self.clone();
-        SeededRuntime::spawn(async move {
-            disk.sync().await;
-            let synced = disk.files().map(|mut files| files.unsynced = files.unsynced.max(end));
-            syncing.complete(synced.ok_or_else(|| std::io::Error::other("it has crashed")));
-        });
-        Ok(())
+        let start = |write: group::LogWrite| {
+            SeededRuntime::spawn(async move {
+                disk.sync().await;
+                let synced = disk.files().map(|mut files| files.unsynced = files.unsynced.max(end));
+                write.complete(synced.ok_or_else(|| io::Error::other("it has crashed")));
+            });
+            std::future::ready(Ok(()))
+        };
+        self.unsynced.write(vote, entries, flushed, start).await
     }
 
-    async fn truncate(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
+    async fn truncate_after(&mut self, last_kept: Option<LogId>) -> io::Result<()> {
         if let Some(mut files) = self.files() {
-            files.log.split_off(&log_id.index);
-            files.unsynced = files.unsynced.min(log_id.index);
+            files.log.split_off(&last_kept.next_index());
+            files.unsynced = files.unsynced.min(last_kept.next_index());
         }
         Ok(())
     }
 
-    async fn purge(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
+    async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         if let Some(mut files) = self.files() {
             files.log = files.log.split_off(&(log_id.index + 1));
             files.purged = Some(log_id);
@@ -251,29 +265,25 @@ impl NumberList {
 }
 
 impl RaftStateMachine<Types> for NumberList {
+    type SnapshotData = Vec<u64>;
     type SnapshotBuilder = Self;
 
-    async fn applied_state(
-        &mut self,
-    ) -> Result<(Option<LogId<u64>>, StoredMembership<u64, openraft::EmptyNode>), StorageError<u64>> {
+    async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
         let now = self.now();
         Ok((now.applied, now.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<bool>, StorageError<u64>>
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + Send,
-        I::IntoIter: Send,
+        S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + Send,
     {
-        let entries: Vec<Entry<Types>> = entries.into_iter().collect();
-        if let Some(last) = entries.last() {
-            let synced = self.disk.unsynced.until_synced(last.log_id.index).await;
-            synced.map_err(|error| StorageIOError::write_logs(AnyError::new(&error)))?;
+        let entries: Vec<EntryResponder<Types>> = entries.try_collect().await?;
+        if let Some((last, _)) = entries.last() {
+            self.disk.unsynced.until_synced(last.log_id.index).await?;
         }
         let mut now = self.now();
-        let mut applied = Vec::new();
-        for Entry { log_id, payload } in entries {
-            applied.push(match payload {
+        for (Entry { log_id, payload }, responder) in entries {
+            let was_applied = match payload {
                 EntryPayload::Normal(AppendNumber { base, number }) if base == now.state.len() => {
                     now.state.push(number);
                     true
@@ -284,10 +294,13 @@ impl RaftStateMachine<Types> for NumberList {
                 }
                 // A blank entry, or a proposal with a different base.
                 EntryPayload::Normal(_) | EntryPayload::Blank => false,
-            });
+            };
             now.applied = Some(log_id);
+            if let Some(responder) = responder {
+                responder.send(was_applied);
+            }
         }
-        Ok(applied)
+        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {
@@ -295,33 +308,24 @@ impl RaftStateMachine<Types> for NumberList {
         Self { disk: self.disk.clone(), now: Arc::new(Mutex::new(now)) }
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Vec<u64>>, StorageError<u64>> {
-        Ok(Box::default())
-    }
-
-    async fn install_snapshot(
-        &mut self,
-        meta: &SnapshotMeta<u64, openraft::EmptyNode>,
-        state: Box<Vec<u64>>,
-    ) -> Result<(), StorageError<u64>> {
-        let stored = SimSnapshot {
-            applied: meta.last_log_id,
-            membership: meta.last_membership.clone(),
-            state: *state,
-        };
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, state: Vec<u64>) -> io::Result<()> {
+        let stored =
+            SimSnapshot { applied: meta.last_log_id, membership: meta.last_membership.clone(), state };
         self.disk.sync().await;
         self.store_snapshot(stored.clone());
         *self.now() = stored;
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>, StorageError<u64>> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
         Ok(self.disk.files().and_then(|files| files.snapshot.as_ref().map(SimSnapshot::snapshot)))
     }
 }
 
 impl RaftSnapshotBuilder<Types> for NumberList {
-    async fn build_snapshot(&mut self) -> Result<Snapshot<Types>, StorageError<u64>> {
+    type SnapshotData = Vec<u64>;
+
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let stored = self.now().clone();
         self.disk.sync().await;
         self.store_snapshot(stored.clone());

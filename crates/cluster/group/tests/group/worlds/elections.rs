@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use openraft::AsyncRuntime;
+use openraft::{AsyncRuntime, async_runtime::WatchReceiver, raft::VoteRequest};
 
 use super::{
-    SimGroup,
+    AppendNumber, SimGroup, Vote,
     runtime::{SeededRuntime, run},
 };
 
@@ -24,8 +24,9 @@ async fn settled_group(count: u64) -> SimGroup {
 }
 
 fn highest_term(group: &SimGroup) -> u64 {
-    let term = group
-        .with(|members| members.values().map(|member| member.raft.metrics().borrow().current_term).max());
+    let term = group.with(|members| {
+        members.values().map(|member| member.raft.metrics().borrow_watched().current_term).max()
+    });
     term.expect("a member runs")
 }
 
@@ -98,6 +99,37 @@ fn a_leader_whose_disk_hangs_is_replaced() {
             pass_ms(3000).await;
             let leader = group.raft(2).expect("the member is running").current_leader().await;
             assert!(matches!(leader, Some(2 | 3)), "seed {seed}: {:#?}", group.describe());
+        });
+    }
+}
+
+#[test]
+fn a_leader_takes_a_proposal_while_no_majority_answers() {
+    check(0, |group| async move {
+        (2..=5).for_each(|number| group.hang(number, Duration::from_secs(6)));
+        group.propose(1).await;
+        let leader = group.raft(1).expect("the member is running");
+        leader.client_write(AppendNumber { base: 1, number: 2 }).await.expect("the disks return");
+    });
+}
+
+#[test]
+fn soon_after_a_heartbeat_only_the_leader_votes() {
+    for seed in SEEDS {
+        run(seed, async move {
+            let group = settled_group(3).await;
+            let term = highest_term(&group);
+            let last = group.raft(3).expect("the member is running").data_metrics().borrow_watched().last_log;
+            for (voter, last, is_granted) in [(2, last, false), (1, None, false), (1, last, true)] {
+                let raft = group.raft(voter).expect("the member is running");
+                let response =
+                    group::answer_vote(&raft, VoteRequest::new(Vote::new(term + 1, 3), last)).await;
+                assert_eq!(
+                    response.expect("it runs").vote_granted,
+                    is_granted,
+                    "seed {seed}: member {voter}"
+                );
+            }
         });
     }
 }

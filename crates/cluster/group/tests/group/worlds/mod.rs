@@ -1,6 +1,7 @@
 //! Tests openraft, configured and extended as in this crate, in seeded simulations called worlds. Members
 //! crash and lose unsynced data, or are lost and replaced. Messages are delayed or dropped, and the network
-//! partitions and heals. Every acknowledged proposal must survive, and all members must converge.
+//! partitions and heals. Every acknowledged proposal must survive, every confirmed read must see the
+//! earlier ones, and all members must converge.
 
 mod disk;
 mod elections;
@@ -9,13 +10,15 @@ mod runtime;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fmt,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use openraft::{
-    AsyncRuntime, ChangeMembers, CommittedLeaderId, Config, EmptyNode, Entry, EntryPayload, LogId,
-    MessageSummary, Raft, RaftMetrics, SnapshotPolicy, Vote, raft::AppendEntriesRequest,
+    AsyncRuntime, ChangeMembers, Config, EmptyNode, EntryPayload, RaftMetrics, ReadPolicy, SnapshotPolicy,
+    async_runtime::WatchReceiver, raft::AppendEntriesRequest, type_config::alias,
+    vote::leader_id_std::CommittedLeaderId,
 };
 use serde::{Deserialize, Serialize};
 
@@ -30,9 +33,18 @@ openraft::declare_raft_types!(
         R = bool,
         NodeId = u64,
         Node = EmptyNode,
-        SnapshotData = Vec<u64>,
+        LeaderId = group::LeaderId,
+        MembershipEdit = group::MembershipStep<EmptyNode>,
         AsyncRuntime = SeededRuntime,
 );
+
+type Vote = alias::VoteOf<Types>;
+type LogId = alias::LogIdOf<Types>;
+type Entry = alias::EntryOf<Types>;
+type StoredMembership = alias::StoredMembershipOf<Types>;
+type SnapshotMeta = alias::SnapshotMetaOf<Types>;
+type Snapshot = alias::SnapshotOf<Types, Vec<u64>>;
+type Raft = openraft::Raft<Types, NumberList>;
 
 /// Appends `number` if the state has exactly `base` numbers, as a ledger proposal applies only to its base.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,14 +53,22 @@ pub(crate) struct AppendNumber {
     number: u64,
 }
 
+impl fmt::Display for AppendNumber {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} at {}", self.number, self.base)
+    }
+}
+
 /// How long faults are injected.
 const FAULTS_MS: u64 = 20_000;
+/// A replacement gets its vote once it lacks at most this many entries.
+const CAUGHT_UP_LAG: u64 = 60;
 /// How long the group may take to converge after the last fault.
 const CONVERGE_MS: u64 = 30_000;
 
 /// One incarnation of a member.
 struct SimMember {
-    raft: Raft<Types>,
+    raft: Raft,
     disk: SimRaftDisk,
     state: NumberList,
 }
@@ -70,16 +90,7 @@ struct SimRoster {
 }
 
 fn config() -> Arc<Config> {
-    let config = Config {
-        heartbeat_interval: group::HEARTBEAT_MS,
-        election_timeout_min: group::ELECTION_MS.start,
-        election_timeout_max: group::ELECTION_MS.end,
-        enable_elect: false,
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(40),
-        max_in_snapshot_log_to_keep: 20,
-        replication_lag_threshold: 60,
-        ..Config::default()
-    };
+    let config = Config { snapshot_policy: SnapshotPolicy::LogsSinceLast(40), ..group::raft_config(20) };
     Arc::new(config.validate().expect("valid timeouts"))
 }
 
@@ -96,10 +107,9 @@ impl SimGroup {
         first.initialize(members).await.expect("the group is new");
         // Wait for the first commit. Otherwise the only copy of the membership could be lost with this
         // member.
-        let has_leader = |metrics: &RaftMetrics<u64, EmptyNode>| {
-            metrics.last_applied.is_some_and(|last| last.leader_id.term > 0)
-        };
-        first.metrics().wait_for(has_leader).await.map(drop).expect("the member is running");
+        let has_leader =
+            |metrics: &RaftMetrics<Types>| metrics.last_applied.is_some_and(|last| last.leader_id.term > 0);
+        first.metrics().wait_until(has_leader).await.map(drop).expect("the member is running");
         group
     }
 
@@ -135,7 +145,7 @@ impl SimGroup {
         numbers.into_iter().nth(index).expect("the group has members")
     }
 
-    fn raft(&self, number: u64) -> Option<Raft<Types>> {
+    fn raft(&self, number: u64) -> Option<Raft> {
         self.with(|members| members.get(&number).map(|member| member.raft.clone()))
     }
 
@@ -143,7 +153,11 @@ impl SimGroup {
     fn describe(&self) -> Vec<String> {
         let reported = |(number, member): (&u64, &SimMember)| {
             let metrics = member.raft.metrics();
-            format!("{number}, {} numbers: {}", member.state.numbers().len(), metrics.borrow().summary())
+            format!(
+                "{number}, {} numbers: {}",
+                member.state.numbers().len(),
+                metrics.borrow_watched().clone()
+            )
         };
         self.with(|members| members.iter().map(reported).collect())
     }
@@ -208,18 +222,23 @@ impl SimGroup {
 
     /// Asks the leader to add `replacement` and remove `lost`. Returns `false` if the change must be retried.
     async fn admit(&self, replacement: u64, lost: u64) -> bool {
-        let leads = |member: &&SimMember| member.raft.metrics().borrow().state.is_leader();
+        let leads = |member: &&SimMember| member.raft.metrics().borrow_watched().state.is_leader();
         let Some(raft) = self.with(|members| Some(members.values().find(leads)?.raft.clone())) else {
             return false;
         };
         let admitted = async {
-            raft.add_learner(replacement, EmptyNode {}, true).await.ok()?;
-            raft.change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([replacement])), false)
-                .await
-                .ok()?;
-            raft.change_membership(ChangeMembers::RemoveVoters(BTreeSet::from([lost])), false).await.ok()
+            let change = |change| group::change_membership(&raft, change, false);
+            change(ChangeMembers::AddNodes([(replacement, EmptyNode {})].into())).await.ok()?;
+            let is_settled = |metrics: &RaftMetrics<Types>| {
+                let Some(replication) = &metrics.replication else { return true };
+                let matched = replication.get(&replacement).copied().flatten();
+                matched.is_some_and(|matched| Some(matched.index + CAUGHT_UP_LAG) >= metrics.last_log_index)
+            };
+            raft.metrics().wait_until(is_settled).await.ok()?;
+            change(ChangeMembers::AddVoterIds(BTreeSet::from([replacement]))).await.ok()?;
+            change(ChangeMembers::RemoveVoters(BTreeSet::from([lost]))).await.ok()
         };
-        matches!(SeededRuntime::timeout(Duration::from_secs(5), admitted).await, Ok(Some(_)))
+        matches!(SeededRuntime::timeout(Duration::from_secs(5), admitted).await, Ok(Some(())))
     }
 
     /// Proposes `number` to a member that believes it is the leader. Returns the number's position if the
@@ -227,7 +246,7 @@ impl SimGroup {
     async fn propose(&self, number: u64) -> Option<usize> {
         let leader = self.with(|members| {
             let leads = |(number, member): (&u64, &SimMember)| {
-                let is_leader = member.raft.metrics().borrow().state.is_leader();
+                let is_leader = member.raft.metrics().borrow_watched().state.is_leader();
                 is_leader.then(|| (*number, member.raft.clone(), member.state.numbers().len()))
             };
             let leaders: Vec<_> = members.iter().filter_map(leads).collect();
@@ -256,6 +275,23 @@ async fn run_client(group: SimGroup, first: u64, is_over: Arc<Mutex<bool>>) -> V
     reported
 }
 
+/// Reads from a random member until `is_over` is set. A confirmed read must have all that any member had applied before it.
+async fn run_reader(group: SimGroup, seed: u64, is_over: Arc<Mutex<bool>>) {
+    while !*is_over.lock().unwrap_or_else(PoisonError::into_inner) {
+        SeededRuntime::sleep(Duration::from_millis(random_in(1..=60))).await;
+        let number = group.random_member();
+        let member = group
+            .with(|members| members.get(&number).map(|member| (member.raft.clone(), member.state.clone())));
+        let Some((raft, state)) = member else { continue };
+        let applied = group.states().iter().map(Vec::len).max().unwrap_or(0);
+        let read =
+            SeededRuntime::timeout(Duration::from_secs(2), raft.ensure_linearizable(ReadPolicy::ReadIndex));
+        if let Ok(Ok(_)) = read.await {
+            assert!(state.numbers().len() >= applied, "seed {seed}: member {number} confirmed a stale read");
+        }
+    }
+}
+
 /// Waits a random time and injects a random fault.
 async fn inject_fault(group: &SimGroup) {
     SeededRuntime::sleep(Duration::from_millis(random_in(10..=1500))).await;
@@ -280,6 +316,7 @@ async fn world(seed: u64) -> usize {
         .map(|first| SeededRuntime::spawn(run_client(group.clone(), first, Arc::clone(&is_over))))
         .into_iter()
         .collect();
+    SeededRuntime::spawn(run_reader(group.clone(), seed, Arc::clone(&is_over)));
     let faults_end = <runtime::VirtualInstant as openraft::Instant>::now() + Duration::from_millis(FAULTS_MS);
     while <runtime::VirtualInstant as openraft::Instant>::now() < faults_end {
         inject_fault(&group).await;
@@ -317,7 +354,7 @@ async fn world(seed: u64) -> usize {
 
 #[test]
 fn an_append_whose_first_entries_were_purged_is_detected() {
-    let log_id = |index| LogId::new(CommittedLeaderId::new(1, 0), index);
+    let log_id = |index| LogId::new(CommittedLeaderId::new(1), index);
     let request = |before: Option<u64>, indexes: &[u64]| AppendEntriesRequest::<Types> {
         vote: Vote::new_committed(1, 1),
         prev_log_id: before.map(log_id),

@@ -9,31 +9,34 @@ use std::{
     time::Duration,
 };
 
-use group::{CommitThrottle, ElectionTimer, Unsynced, VoterLinks, VoterStance};
+use futures_util::{Stream, stream::BoxStream};
+use group::{ElectionTimer, Unsynced, VoterLinks, VoterStance};
 use openraft::{
-    AsyncRuntime, EmptyNode, Raft, RaftNetwork, RaftNetworkFactory, Snapshot, Vote,
-    error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable},
-    network::RPCOption,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
+    AsyncRuntime, EmptyNode, RaftNetworkFactory, RaftNetworkV2,
+    errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable},
+    network::{Backoff, RPCOption, stream_append_sequential},
+    raft::{AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse},
 };
 use transport::task::BoxFuture;
 
 use super::{
-    Types,
-    disk::SimRaftDisk,
+    Raft, Snapshot, Types, Vote,
+    disk::{NumberList, SimRaftDisk},
     runtime::{SeededRuntime, random_in, with_probability},
 };
 
 /// The maximum delay of a message.
 const DELAY_US_MAX: u64 = 15_000;
 const LOST_PERCENT: u64 = 2;
+/// The delay before retrying an unreachable member.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The receiving side of a member.
 #[derive(Clone)]
 pub(crate) struct SimEndpoint {
-    pub(crate) raft: Raft<Types>,
+    pub(crate) raft: Raft,
     pub(crate) disk: SimRaftDisk,
-    pub(crate) timer: ElectionTimer<Types>,
+    pub(crate) timer: ElectionTimer<Types, NumberList>,
 }
 
 #[derive(Default)]
@@ -126,10 +129,7 @@ impl RaftNetworkFactory<Types> for SimClientFactory {
     type Network = SimRaftClient;
 
     async fn new_client(&mut self, to: u64, _: &EmptyNode) -> SimRaftClient {
-        SimRaftClient {
-            route: SimRoute { source: self.clone(), to },
-            throttle: CommitThrottle::of(self.unsynced.clone()),
-        }
+        SimRaftClient { route: SimRoute { source: self.clone(), to } }
     }
 }
 
@@ -159,16 +159,15 @@ struct SimRoute {
 /// The Raft client for one peer.
 pub(crate) struct SimRaftClient {
     route: SimRoute,
-    throttle: CommitThrottle<Types>,
 }
 
-fn unreachable(reason: &str) -> Unreachable {
+fn unreachable(reason: &str) -> Unreachable<Types> {
     Unreachable::new(&io::Error::other(reason.to_owned()))
 }
 
 impl SimRoute {
     /// Simulates the transit of one message, and returns the peer unless the message is lost.
-    async fn transmit(&self) -> Result<SimEndpoint, Unreachable> {
+    async fn transmit(&self) -> Result<SimEndpoint, Unreachable<Types>> {
         SeededRuntime::sleep(Duration::from_micros(random_in(50..=DELAY_US_MAX))).await;
         let SimClientFactory { from, incarnation, links, .. } = &self.source;
         let is_lost = with_probability(LOST_PERCENT);
@@ -187,7 +186,7 @@ impl SimRoute {
     async fn call<T, E, F: Future<Output = Result<T, E>>>(
         &self,
         request: impl FnOnce(SimEndpoint) -> F,
-    ) -> Result<T, Unreachable> {
+    ) -> Result<T, Unreachable<Types>> {
         let endpoint = self.transmit().await?;
         let incarnation = self.peer_incarnation();
         let response = request(endpoint).await.map_err(|_| unreachable("it has stopped"))?;
@@ -197,41 +196,68 @@ impl SimRoute {
     }
 }
 
-type SimRpcError = RPCError<u64, EmptyNode, RaftError<u64>>;
+type RpcResult<T> = Result<T, RPCError<Types>>;
 
-impl RaftNetwork<Types> for SimRaftClient {
+/// Ends `call` after the time that openraft suggests.
+async fn in_time<T>(
+    option: &RPCOption,
+    call: impl Future<Output = Result<T, Unreachable<Types>>> + Send,
+) -> RpcResult<T> {
+    let response = SeededRuntime::timeout(option.hard_ttl(), call).await;
+    Ok(response.map_err(NetworkError::from_string)??)
+}
+
+impl RaftNetworkV2<Types> for SimRaftClient {
+    type SnapshotData = Vec<u64>;
+
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
-        _: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, SimRpcError> {
+        option: RPCOption,
+    ) -> RpcResult<AppendResult<Types>> {
         if !group::is_contiguous(&request) {
             return Err(unreachable("the entries that the member lacks were purged").into());
         }
-        let Self { route, throttle } = self;
-        let send = async |request| {
-            Ok(route
+        let send = async {
+            self.route.source.unsynced.until_sendable(&request).await?;
+            self.route
                 .call(|SimEndpoint { raft, .. }| async move { raft.append_entries(request).await })
-                .await?)
+                .await
         };
-        throttle.append(request, send).await
+        in_time(&option, send).await
+    }
+
+    fn stream_append<S>(
+        &mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'_, RpcResult<BoxStream<'_, RpcResult<AppendResult<Types>>>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
+    {
+        stream_append_sequential(self, group::throttle_commits(requests), option)
     }
 
     async fn vote(
         &mut self,
-        request: VoteRequest<u64>,
-        _: RPCOption,
-    ) -> Result<VoteResponse<u64>, SimRpcError> {
-        Ok(self.route.call(|SimEndpoint { raft, .. }| async move { raft.vote(request).await }).await?)
+        request: VoteRequest<Types>,
+        option: RPCOption,
+    ) -> RpcResult<VoteResponse<Types>> {
+        let answer = |SimEndpoint { raft, .. }| async move { group::answer_vote(&raft, request).await };
+        in_time(&option, self.route.call(answer)).await
+    }
+
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(RETRY_DELAY)))
     }
 
     async fn full_snapshot(
         &mut self,
-        vote: Vote<u64>,
-        snapshot: Snapshot<Types>,
+        vote: Vote,
+        snapshot: Snapshot,
         _: impl Future<Output = ReplicationClosed> + Send + 'static,
         _: RPCOption,
-    ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         let installed = self.route.call(|SimEndpoint { raft, disk, .. }| async move {
             disk.record_pending_snapshot(&snapshot).await;
             raft.install_full_snapshot(vote, snapshot).await

@@ -1,12 +1,12 @@
 //! Implements a single-threaded async runtime with a virtual clock. A seed determines the order of ready
 //! tasks and all random delays. Idle virtual time costs no real time.
 //!
-//! One source of nondeterminism remains: if several branches of a `select!` are ready, tokio chooses one at
-//! random.
+//! One source of nondeterminism remains: tokio wakes the receivers of a watch channel in a random order.
 
 use std::{
     cell::RefCell,
     collections::BTreeMap,
+    convert::Infallible,
     fmt,
     future::Future,
     ops::{Add, AddAssign, RangeInclusive, Sub, SubAssign},
@@ -19,7 +19,8 @@ use std::{
     time::Duration,
 };
 
-use openraft::{AsyncRuntime, TokioRuntime};
+use openraft::AsyncRuntime;
+use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot, TokioWatch};
 use tokio::sync::oneshot;
 
 /// The clock's initial value. It is not zero, because some code subtracts from the current time.
@@ -60,26 +61,30 @@ fn with_world<T>(access: impl FnOnce(&mut RuntimeState) -> T) -> T {
 #[derive(Debug, Clone)]
 pub(crate) struct RuntimeRng(u64);
 
-impl rand::RngCore for RuntimeRng {
-    fn next_u32(&mut self) -> u32 {
-        (self.next_u64() >> 32) as u32
-    }
-
-    fn next_u64(&mut self) -> u64 {
+impl RuntimeRng {
+    fn draw(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
         mixed ^ mixed >> 31
     }
+}
 
-    fn fill_bytes(&mut self, bytes: &mut [u8]) {
-        for chunk in bytes.chunks_mut(8) {
-            chunk.copy_from_slice(&self.next_u64().to_le_bytes()[..chunk.len()]);
-        }
+impl rand::TryRng for RuntimeRng {
+    type Error = Infallible;
+
+    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+        Ok((self.draw() >> 32) as u32)
     }
 
-    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), rand::Error> {
-        self.fill_bytes(bytes);
+    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+        Ok(self.draw())
+    }
+
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+        for chunk in bytes.chunks_mut(8) {
+            chunk.copy_from_slice(&self.draw().to_le_bytes()[..chunk.len()]);
+        }
         Ok(())
     }
 }
@@ -87,7 +92,7 @@ impl rand::RngCore for RuntimeRng {
 /// Returns a uniformly random number in `range`.
 pub(crate) fn random_in(range: RangeInclusive<u64>) -> u64 {
     let count = range.end() - range.start() + 1;
-    range.start() + with_world(|world| rand::RngCore::next_u64(&mut world.rng)) % count
+    range.start() + with_world(|world| world.rng.draw()) % count
 }
 
 /// Returns `true` with a probability of `percent` percent.
@@ -171,6 +176,14 @@ pub(crate) struct VirtualInstant(Duration);
 impl openraft::Instant for VirtualInstant {
     fn now() -> Self {
         Self(with_world(|world| world.now))
+    }
+
+    fn checked_add(&self, time: Duration) -> Option<Self> {
+        self.0.checked_add(time).map(Self)
+    }
+
+    fn checked_sub(&self, time: Duration) -> Option<Self> {
+        self.0.checked_sub(time).map(Self)
     }
 }
 
@@ -307,9 +320,18 @@ impl AsyncRuntime for SeededRuntime {
     type TimeoutError = Elapsed;
     type Timeout<R, T: Future<Output = R> + openraft::OptionalSend> = WithTimeout<T>;
     type ThreadLocalRng = RuntimeRng;
-    type OneshotSender<T: openraft::OptionalSend> = <TokioRuntime as AsyncRuntime>::OneshotSender<T>;
-    type OneshotReceiverError = oneshot::error::RecvError;
-    type OneshotReceiver<T: openraft::OptionalSend> = oneshot::Receiver<T>;
+    type Mpsc = TokioMpsc;
+    type Watch = TokioWatch;
+    type Oneshot = TokioOneshot;
+    type Mutex<T: openraft::OptionalSend + 'static> = TokioMutex<T>;
+
+    fn new(_threads: usize) -> Self {
+        Self
+    }
+
+    fn block_on<F: Future<Output = T>, T>(&mut self, _: F) -> T {
+        unreachable!("a world needs a seed, so `run` starts it")
+    }
 
     fn spawn<T>(future: T) -> SimJoinHandle<T::Output>
     where
@@ -356,9 +378,5 @@ impl AsyncRuntime for SeededRuntime {
 
     fn thread_rng() -> RuntimeRng {
         RuntimeRng(random_in(0..=u64::MAX - 1))
-    }
-
-    fn oneshot<T: Send>() -> (Self::OneshotSender<T>, oneshot::Receiver<T>) {
-        TokioRuntime::oneshot()
     }
 }
