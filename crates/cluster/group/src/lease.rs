@@ -2,11 +2,9 @@
 //!
 //! openraft uses one fixed time for three rules:
 //!
-//! | openraft's rule | here |
-//! |---|---|
-//! | A follower refuses to vote for that long after the leader's last message. | [`answer_vote`] applies it. |
-//! | A leader refuses to vote while a majority has answered it within that time. | It is off, because a handover needs the leader's vote. |
-//! | A leader refuses proposals unless a majority has answered it within that time. | It is off, because a round trip may take longer. |
+//! - A follower refuses to vote for that long after the leader's last message. [`answer_vote`] keeps this rule.
+//! - A leader refuses to vote if a majority has answered it within that time. A handover needs that vote.
+//! - A leader refuses proposals unless a majority has answered it within that time. A round trip may take longer.
 //!
 //! So openraft gets a lease that never ends, and [`answer_vote`] lifts it.
 

@@ -1,8 +1,8 @@
 //! Lets the leader replicate an entry while its own disk is still writing it.
 //!
-//! This module reports such a write to openraft as complete immediately, so that Raft goes on. Until the write
-//! really completes, the entry is neither applied nor announced as committed. A crash of the leader in that window may lose
-//! the entry, but no client has been told of it.
+//! This module reports such a write to openraft as complete immediately. Until the write really completes, the entry is
+//! neither applied nor announced as committed. A crash of the leader in that window may lose the entry, but no client has
+//! been told of it.
 //!
 //! Every other write holds Raft up until it is on disk. openraft takes a report to cover all earlier writes, so no write
 //! may be reported early while another kind is in flight.
