@@ -33,7 +33,7 @@ pub(crate) enum RaftRequest {
     /// The poll of versions up to `fec40a2`.
     PreVote,
     Poll,
-    /// An append with [packed](packing) changes. Versions up to `7cd7bf7` refuse it, and then get plain ones.
+    /// An append with [packed](journal::packing) changes. Versions up to `7cd7bf7` refuse it, and then get plain ones.
     PackedAppend(AppendEntriesRequest<Types>),
 }
 

@@ -124,7 +124,7 @@ impl ReplicatedState for SequenceState {
         members: Vec<String>,
     ) -> BoxFuture<'_, Result<(), StateFailure>> {
         Box::pin(async move {
-            assert!(!members.is_empty());
+            assert_ne!(members.len(), 0);
             if self.applied.stalls_next_copy.swap(false, Ordering::Relaxed) {
                 return std::future::pending().await;
             }
