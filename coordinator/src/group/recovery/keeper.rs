@@ -61,7 +61,7 @@ pub(in crate::group) struct KeeperContext {
 pub(super) enum KeeperPhase {
     /// It is standalone, or has not started Raft yet.
     WithoutRaft,
-    InGroup(Group),
+    InGroup(Box<Group>),
     /// It is superseded, and its ledger and log change no more.
     AtRest,
 }
@@ -109,7 +109,7 @@ impl GenerationKeeper {
     }
 
     pub(in crate::group) fn set_group(&self, group: Group) {
-        self.phase.send_replace(KeeperPhase::InGroup(group));
+        self.phase.send_replace(KeeperPhase::InGroup(Box::new(group)));
     }
 
     /// Waits until a coordinator that has just started has had its chance to hear of a successor.
