@@ -184,6 +184,11 @@ class Page(unittest.TestCase):
         accepted, outvoted = self.browser.text("#differences mark.agreed"), self.browser.text("#differences mark.bad")
         self.assertEqual(accepted, self.browser.text("#value mark"))
         self.assertRegex(outvoted, rf"^(?!{accepted})\d$")
+
+        # Behind a proxy that drops the range, the page must not take the file's beginning for that place.
+        self.browser.run("const fetched = window.fetch; window.fetch = (path, options) => fetched(path, { ...options, headers: {} })")
+        self.browser.press(ENTER)
+        self.browser.wait(says("#found", "a proxy must pass the header Range on"))
         self.browser.click("#home")
         self.browser.wait(says("#attention", "Worker mallory was outvoted once; see pi-digits"))
         self.assertEqual(self.browser.text("#attention").count("mallory"), 1, "one liar is one alarm")

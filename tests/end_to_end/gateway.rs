@@ -199,8 +199,12 @@ fn a_job_is_submitted_followed_and_read_in_parts() {
         date[word][..1].make_ascii_uppercase();
     }
     let same_file = format!("If-Range: {}", date.join(" ").replace("gmt", "GMT"));
+    let tag = part.headers.lines().find_map(|line| line.strip_prefix("etag: ")).expect("a tag");
+    let same_tag = format!("If-Range: {tag}");
     for (headers, status) in [
         (&["Range: bytes=0-6", &same_file][..], 206),
+        (&["Range: bytes=0-6", &same_tag], 206),
+        (&["Range: bytes=0-6", "If-Range: \"other\""], 200),
         (&["Range: bytes=0-6", "If-Range: Thu, 01 Jan 2026 00:00:00 GMT"], 200),
         (&["Range: lines=0-6"], 200),
     ] {

@@ -261,9 +261,9 @@ pub(super) async fn file(
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("the job `{job}` has no {file}")));
     }
     if request.headers().contains_key(header::RANGE) {
-        // The library ignores `If-Range`. Its answer to a plain request has the date to compare with.
+        // The library ignores `If-Range`. Its answer to a plain request has the date and the tag to compare with.
         let Ok(whole) = ServeFile::new(&path).oneshot(Request::new(Body::empty())).await;
-        conditions::drop_unusable_range(request.headers_mut(), whole.headers().get(header::LAST_MODIFIED));
+        conditions::drop_unusable_range(request.headers_mut(), whole.headers());
     }
     let Ok(mut served) = ServeFile::new(path).oneshot(request).await;
     if file == PAGE_FILE {

@@ -73,7 +73,10 @@ export const fileAddress = (job, file) => addressOf(filePath(job, file));
 // Reads a part of a job's file. The part is empty if it begins after the file's end.
 export async function readPart(job, file, from, length) {
   try {
-    return await (await request(filePath(job, file), { headers: { Range: `bytes=${from}-${from + length - 1}` } })).text();
+    // A browser that has stored a part would ask for the next on a condition, and could get the whole file.
+    const response = await request(filePath(job, file), { headers: { Range: `bytes=${from}-${from + length - 1}` }, cache: "no-store" });
+    if (from > 0 && response.status !== 206) throw new Error(`a part of ${file} cannot be read, since the whole file came; a proxy must pass the header Range on`);
+    return await response.text();
   } catch (error) {
     if (error.status === 416) return "";
     throw error;

@@ -1,6 +1,6 @@
 //! Evaluates the conditions of requests as RFC 9110 says: entity tags on agreed values, and ranges of files.
 
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 
 use crate::http::error::ApiError;
 
@@ -78,11 +78,12 @@ pub(crate) fn is_unmodified(headers: &HeaderMap, version: u64) -> bool {
 }
 
 /// Removes a request's range if the whole file must be sent: the unit is unknown, or `If-Range` names another state of
-/// the file.
-pub(crate) fn drop_unusable_range(headers: &mut HeaderMap, last_modified: Option<&HeaderValue>) {
+/// the file than the date and the entity tag in `of_file`.
+pub(crate) fn drop_unusable_range(headers: &mut HeaderMap, of_file: &HeaderMap) {
     let unit = headers.get(header::RANGE).and_then(|range| range.as_bytes().get(.."bytes=".len()));
     let is_in_bytes = unit.is_some_and(|unit| unit.eq_ignore_ascii_case(b"bytes="));
-    let is_same_file = headers.get(header::IF_RANGE).is_none_or(|date| Some(date) == last_modified);
+    let validators = [header::LAST_MODIFIED, header::ETAG].map(|name| of_file.get(name));
+    let is_same_file = headers.get(header::IF_RANGE).is_none_or(|known| validators.contains(&Some(known)));
     if !is_in_bytes || !is_same_file {
         headers.remove(header::RANGE);
     }
