@@ -76,6 +76,18 @@ pub(super) struct Device {
     pub(super) drill: Option<DeviceDrill>,
 }
 
+impl Drop for Device {
+    /// When the last handle of a queue goes, wgpu waits for the card, and aborts the process if the driver then lacks memory. So
+    /// the queue of a failing card stays until the process ends.
+    fn drop(&mut self) {
+        let poll = std::panic::AssertUnwindSafe(|| self.gpu.poll(wgpu::PollType::Poll).is_ok());
+        let is_sound = self.check().is_ok() && std::panic::catch_unwind(poll).unwrap_or(false);
+        if !is_sound {
+            std::mem::forget(self.queue.clone());
+        }
+    }
+}
+
 /// The buffers of one dispatch. They may be larger than the dispatch needs.
 #[derive(Debug)]
 struct DispatchBuffers {
