@@ -11,11 +11,15 @@ use arithmetic::{
 use evaluator::{
     answer::{AnswerRules, answer},
     choices::Choices,
+    scan::scan_block,
 };
-use job::{answers::Version, expressions::Answer};
+use job::{
+    answers::Version,
+    expressions::{Answer, BlockEnd},
+};
 use rug::{Integer, integer::IsPrime, ops::Pow};
 
-use crate::shared_lines::request;
+use crate::shared_lines::{first_task, request};
 
 const RULES: AnswerRules = AnswerRules { agree_digits: 100, choices: Choices::of(Version::NEWEST), work: 1 };
 
@@ -62,15 +66,17 @@ fn known_primes_of_each_form_are_proven() {
     assert_primality("true", &["10^100 + 267", "10^150 + 67", "(2^701 + 1)/3", "fib(569)"]);
 }
 
-/// The lengths of a transform differ by at least a seventh, and each has one of these numbers.
+/// Each length of transform from 6,000 bits up to the default allowance squares modulo one of these numbers.
 #[test]
-#[ignore = "long: four minutes"]
+#[ignore = "long: six minutes"]
 fn known_primes_are_found_at_every_length_of_transform() {
     let mersenne = [19_937, 23_209, 44_497, 86_243, 110_503, 132_049, 216_091].map(|p| format!("2^{p} - 1"));
     let proth = [34_350, 54_792, 59_973, 80_190, 157_169].map(|n| format!("3*2^{n} + 1"));
     let riesel =
         [14_898, 26_459, 41_628, 51_387, 71_783, 97_063, 123_630, 164_987].map(|n| format!("3*2^{n} - 1"));
     let others = ["9*2^67943 + 1", "9*2^145247 + 1", "1477! + 1", "1963! - 1", "3507! - 1", "1534^4096 + 1"];
+    let longest = ["7*2^207084 + 1", "7*2^283034 + 1", "3*2^303093 + 1"];
+    let others = others.into_iter().chain(longest);
     for number in mersenne.iter().chain(&proth).chain(&riesel).map(String::as_str).chain(others) {
         assert_primality("true", &[number]);
     }
@@ -154,6 +160,29 @@ fn a_longer_test_is_refused_before_it_begins_and_the_advised_work_suffices() {
         assert_eq!(powers, [0_u32; 0]);
         assert_eq!(ask_noting(text, work), (Err(Cancelled), vec![bits]));
     }
+}
+
+/// Building each of these numbers takes more than the budget of one value among a thousand.
+#[test]
+fn a_value_of_a_long_range_gets_the_budget_for_building_its_long_number() {
+    let first_value = |text: &str| {
+        let task = first_task(text, &request(text));
+        scan_block(&task, 0..=0, 0, &Control::default()).unwrap()
+    };
+    let refusal = |text: &str| match first_value(text).end {
+        Some(BlockEnd::Refused(_, refusal)) => refusal.message.to_string(),
+        end => panic!("{text}: {end:?}"),
+    };
+
+    // 2 has the order 756839, which divides this exponent.
+    assert_eq!(first_value("find a in 2..=1000: powmod(a, 756839 * 2^50, 2^756839 - 1) == 1").hits, 1);
+    // 5 divides this number.
+    assert_eq!(first_value("find n in 3000003..=3001000: not is_prime(3*2^n + 1)").hits, 1);
+    let too_long = refusal("find a in 3..=1000: powmod(a, 2^756839 - 2, 2^756839 - 1) == 1");
+    assert!(too_long.contains("takes about 6 minutes") && too_long.contains("`work = 10`"), "{too_long}");
+    // A test of a short number earns no such budget.
+    let costly = refusal("find n in 3000003..=3001000: is_prime(isqrt(3^n) % 1000)");
+    assert!(costly.contains("limit of 20000000 units"), "{costly}");
 }
 
 /// The engine skips the powers, so the minute of this allowance does not pass.

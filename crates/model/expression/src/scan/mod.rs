@@ -30,8 +30,8 @@ pub use self::{
     tables::{Table, TableKind, TableRead},
 };
 use crate::{
-    Comparison, Dialect, Expression, Header, LogicFormula, Number, PostfixStep, RangeVariable, Reducer,
-    Values,
+    Comparison, Dialect, Expression, Form, Function, Header, LogicFormula, Number, PostfixStep,
+    RangeVariable, Reducer, Values,
     folding::{ConstantBounds, Folded, fold_constants},
     parts::with_inner,
 };
@@ -292,6 +292,20 @@ impl Scan {
     #[must_use]
     pub fn expressions(&self) -> Vec<&Expression> {
         with_inner(self.parts())
+    }
+
+    /// Returns whether the scan tests a number for primality, or may take a modular power.
+    #[must_use]
+    pub fn has_tests_or_powers(&self) -> bool {
+        let is_test = |formula: &LogicFormula| matches!(formula, LogicFormula::IsPrime(_));
+        let is_test_or_power = |step: &PostfixStep| match step {
+            PostfixStep::Call(Function::NextPrime | Function::PreviousPrime | Function::PowMod) => true,
+            PostfixStep::Form(form) => matches!(**form, Form::Remainder { .. }),
+            _ => false,
+        };
+        self.expressions().into_iter().any(|expression| {
+            expression.formulas().iter().any(is_test) || expression.steps().iter().any(is_test_or_power)
+        })
     }
 
     /// Returns the number of positions, which is at least 1, or `None` if it is 2^128 or more.

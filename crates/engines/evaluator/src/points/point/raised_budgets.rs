@@ -3,6 +3,9 @@
 //! A point that exceeds its budget is evaluated again with that of a whole expression, if at least half of the points in a
 //! sample are cheap. One sample covers the points up to about the costly one, and a second the whole statement. Either
 //! suffices. The statement fixes both samples, so a refusal depends on neither tasks nor threads.
+//!
+//! A point that tests a long number, or takes a power modulo one, may take a minute anyway. So it gets the raised budget
+//! for building that number, even if all its neighbours are costly.
 
 use std::{
     collections::BTreeMap,
@@ -12,7 +15,7 @@ use std::{
 use arithmetic::control::Cancelled;
 use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, WORK_UNITS_MAX};
 
-use super::{PointEvaluator, VariableValues};
+use super::{PointEvaluator, VariableValues, trials::PointTrial};
 use crate::{budget::work::unless_refused, interpreter::evidence::Evidence, ranks::RankAccount};
 
 const SAMPLE_POINTS: u64 = 16;
@@ -36,10 +39,21 @@ impl PointEvaluator<'_> {
         let Some(samples) = self.samples.as_ref().filter(|_| self.point_units < units) else {
             return Ok(None);
         };
-        if self.has_few_points() {
-            return Ok(Some(units));
-        }
-        let Some(values) = unless_refused(self.next_values(&[]))? else { return Ok(None) };
+        let is_raised = self.has_few_points()
+            || self.is_among_cheap(point, samples)?
+            || self.meets_long_number(point, units)?;
+        Ok(is_raised.then_some(units))
+    }
+
+    /// Returns whether the point reaches a long candidate or modulus within a budget of `units`.
+    fn meets_long_number(&self, point: &[i128], units: u64) -> Result<bool, Cancelled> {
+        let may_meet = self.rules.choices.has_long_allowance && self.scan.has_tests_or_powers();
+        Ok(may_meet && self.sample_trial(point, units)?.presumed_bits > 0)
+    }
+
+    /// Returns whether one of the two samples for this point is mostly cheap.
+    fn is_among_cheap(&self, point: &[i128], samples: &KnownSamples) -> Result<bool, Cancelled> {
+        let Some(values) = unless_refused(self.next_values(&[]))? else { return Ok(false) };
         let nearby = match &values {
             VariableValues::Range(range) => u64::try_from(point[0].abs_diff(*range.start()))
                 .ok()
@@ -51,10 +65,10 @@ impl PointEvaluator<'_> {
             let is_cheap = known.get(&length).copied().map_or_else(|| self.are_mostly_cheap(length), Ok)?;
             known.insert(length, is_cheap);
             if is_cheap {
-                return Ok(Some(units));
+                return Ok(true);
             }
         }
-        Ok(None)
+        Ok(false)
     }
 
     /// Returns whether the scan has so few points that all may get a raised budget, without a sample.
@@ -88,12 +102,17 @@ impl PointEvaluator<'_> {
             let Some(value) = values.at(offset) else { return Ok(true) };
             point.push(value);
         }
-        let mut evaluator = self.evaluator(&point, self.point_units, Evidence::Ignored);
+        Ok(!self.sample_trial(&point, self.point_units)?.is_too_costly())
+    }
+
+    /// Tries a point with a budget of `units`, and only counts its long work.
+    fn sample_trial(&self, point: &[i128], units: u64) -> Result<PointTrial, Cancelled> {
+        let mut evaluator = self.evaluator(point, units, Evidence::Ignored);
         // A sampled point gets no free work for counting primes, since that could take seconds.
         evaluator.work().ranks = Some(RankAccount::default());
         evaluator.work().presume_long();
         // It reads the tables at the least scale, since the prefix for a far point could take hours.
         evaluator.read_tables(&self.tables, &[]);
-        Ok(!self.trial_of(evaluator, &point, &mut Vec::new())?.is_too_costly())
+        self.trial_of(evaluator, point, &mut Vec::new())
     }
 }
