@@ -21,7 +21,7 @@ pub(crate) struct LongAccount {
     pub(super) spent: u64,
     /// The evaluation is a trial that only counts long work, and presumes the usual result.
     pub(crate) presumes: bool,
-    /// The length of the longest modulus whose power the trial has presumed.
+    /// The length of the longest modulus or candidate for a prime that the trial has met.
     pub(crate) presumed_bits: u64,
     /// The numbers that have stayed probable primes. They are not tested again.
     pub(crate) probable_primes: Vec<Integer>,

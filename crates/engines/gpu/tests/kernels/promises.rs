@@ -1,7 +1,7 @@
 //! Compares what `coordinator check` says of a statement with what a card does.
 
 use arithmetic::control::Control;
-use evaluator::scan::{card_limit, is_beyond_cards};
+use evaluator::scan::{card_limit, has_long_powers, is_beyond_cards};
 use gpu::GpuError;
 use job::{
     JobSpec,
@@ -126,16 +126,20 @@ fn a_forecast_tells_if_a_card_takes_only_a_part_of_the_range() {
 #[test]
 fn a_forecast_offers_a_card_only_the_long_powers_of_numbers_that_no_kernel_holds() {
     const WORDS: &str = "its long powers can go to a GPU";
-    for (statement, has_long_powers) in [
+    for (statement, is_offered) in [
         ("find p in 9000..=9700 if is_prime(p): powmod(3, 2^p - 2, 2^p - 1) == 1", true),
         ("find n in 1..=5000: is_prime(3*2^n + 1)", true),
         ("find n in 300..=400: is_prime(n! + 1)", true),
         ("is_prime(2^44497 - 1)", true),
+        ("first(n in 1..: is_prime(3*2^n - 1))", true),
+        ("first(n in 3913..: is_prime(3*2^n + 1))", true),
+        ("first(n in 600..: is_prime(n! + 1))", true),
+        ("find n in 1000000..=1000100: is_prime(3*2^n + 1)", true),
         ("find n in 30..=100: is_prime(n! + 1)", false),
         ("find n in 2000..=3000: powmod(3, n, 2^n + 1) == 1", false),
     ] {
         let notes = forecast(statement).notes.concat();
-        assert_eq!(notes.contains(WORDS), has_long_powers, "{statement}: {notes}");
+        assert_eq!(notes.contains(WORDS), is_offered, "{statement}: {notes}");
         assert!(!notes.contains("where a worker has one"), "{statement}: {notes}");
     }
 }
@@ -150,4 +154,14 @@ fn a_result_gives_the_reason_of_the_forecast() {
         plan("find n in 5..=60: is_prime(2*n + 1)").with_card_trial(card_limit).tried_obstacle(),
         None
     );
+}
+
+/// `worker compute` gathers a batch from consecutive tasks with long powers, and most single candidates have a tiny factor.
+#[test]
+fn a_task_whose_only_candidate_has_a_tiny_factor_belongs_to_the_batch_of_its_neighbours() {
+    let whole = whole_task("find n in 200000..=200011: is_prime(3*2^n + 1)");
+    for position in whole.first..=whole.last {
+        let task = ScanTask { first: position, last: position, ..whole.clone() };
+        assert!(has_long_powers(&task, &Control::default()), "position {position}");
+    }
 }

@@ -65,14 +65,17 @@ fn long_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, Eva
     let bits = integer_bits(n);
     work.charge(100 + 2 * linear_units(bits))?;
     let is_mersenne = n.count_ones().map(u64::from) == Some(bits);
-    if has_tiny_factor(n) || (is_mersenne && !is_prime_u64(bits)) {
+    let needs_no_test = has_tiny_factor(n) || (is_mersenne && !is_prime_u64(bits));
+    if work.presumes_long() {
+        // A candidate that needs no test still tells the trial how long its neighbours are.
+        let units = if needs_no_test { 0 } else { ModulusCosts::of(n).test_units() / SURVIVAL_ODDS };
+        work.presume_power(units, bits);
+        return Ok(Some(false));
+    }
+    if needs_no_test {
         return Ok(Some(false));
     }
     let costs = ModulusCosts::of(n);
-    if work.presumes_long() {
-        work.presume_power(costs.test_units() / SURVIVAL_ODDS, bits);
-        return Ok(Some(false));
-    }
     if !passes_first_test(work, n, costs)? {
         return Ok(Some(false));
     }

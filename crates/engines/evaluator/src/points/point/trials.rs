@@ -41,7 +41,7 @@ pub(crate) struct PointTrial {
     pub(crate) spent_units: u64,
     /// The [long work](crate::budget::long) that is done or presumed. `spent_units` does not include it.
     pub(crate) long_units: u64,
-    /// The length of the longest modulus whose power is presumed.
+    /// The length of the longest modulus or candidate for a prime in the presumed work.
     pub(crate) presumed_bits: u64,
     /// Whether every number was an integer of 128 bits.
     pub(crate) has_only_words: bool,

@@ -61,14 +61,14 @@ pub fn card_limit(scan: &Scan, positions: u128) -> Option<CardLimit> {
     Some(if has_long_powers { CardLimit { extent: CardExtent::LongPowers, ..limit } } else { limit })
 }
 
-/// Tries the middle and the end of the range.
+/// Tries the middle and the end of the range, and two early places. The later numbers of a search may be too long for any test.
 fn has_long_powers(scan: &Scan, positions: u128) -> bool {
     let run = DryRun::beside(&Control::default());
     let choices = Choices::of(Version::NEWEST);
     let rules = AnswerRules { agree_digits: AGREE_DIGITS, choices, work: 1 };
     let setup = PointSetup { rules, point_units: WORK_UNITS_MAX, captured: &[], control: run.control() };
     let meets = |last: u128| meets_long_powers(scan, setup, &tried_end(&(0..=last)));
-    positions.checked_sub(1).is_some_and(|last| meets(last / 2) || meets(last))
+    positions.checked_sub(1).is_some_and(|last| [last / 2, last, last.isqrt(), 0].into_iter().any(meets))
 }
 
 /// Like [`card_limit`], for the scan's kernel alone.
