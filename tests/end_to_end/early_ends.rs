@@ -168,6 +168,38 @@ fn a_check_counts_the_time_of_the_long_powers_that_it_skips_and_ignores_their_va
 }
 
 #[test]
+fn a_check_warns_that_its_time_leaves_out_a_test_that_is_too_long() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let warning = |lines: &str, work: u32| {
+        let job = folder.path().join("job.toml");
+        let text = format!(
+            "name = \"job\"\nkind = \"expressions\"\n[expressions]\ncheck = [{lines}]\nwork = {work}\n"
+        );
+        std::fs::write(&job, text).expect("written");
+        let check = last_json(&succeeds(&run(command("coordinator").args(["check", "--json"]).arg(&job))));
+        let warnings = check["warnings"].as_array().expect("a list");
+        warnings
+            .iter()
+            .find(|warning| warning["kind"] == "refused_power")
+            .map(|warning| warning["message"].to_string())
+    };
+
+    let power = "powmod(3, 2^756839 - 2, 2^756839 - 1) == 1";
+    for lines in [
+        format!("'{power}'"),
+        format!("'powmod(3, 2^44497 - 2, 2^44497 - 1) == 1', '{power}'"),
+        "'find a in 3..=1000: powmod(a, 2^756839 - 2, 2^756839 - 1) == 1'".to_owned(),
+    ] {
+        let message = warning(&lines, 1).unwrap_or_else(|| panic!("{lines} gets no warning"));
+        assert!(
+            message.contains("756839 bits takes about 6 minutes") && message.contains("`work = 10`"),
+            "{message}"
+        );
+    }
+    assert_eq!(warning(&format!("'{power}'"), 10), None);
+}
+
+#[test]
 fn a_check_tells_the_tasks_of_a_long_scan_and_the_size_of_its_certificate() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let [job, out] = ["search.toml", "out"].map(|name| folder.path().join(name));

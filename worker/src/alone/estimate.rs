@@ -70,6 +70,8 @@ pub struct TimeEstimate {
     pub caveats: TimeCaveats,
     /// One task of each scan that the workers are known to request.
     pub requested: Vec<Task>,
+    /// The reason for the first power that a sample has refused for its length. `seconds` leaves that power out.
+    pub refused_power: Option<String>,
 }
 
 /// Why a job may take much less or more time than its estimate.
@@ -107,6 +109,11 @@ impl Timing {
     fn ends_search(&self) -> bool {
         self.true_outcome().is_some_and(Outcome::ends_search)
     }
+
+    /// The length of a power decides such a refusal, so it holds even after a skipped power.
+    fn refused_power(&self) -> Option<String> {
+        self.outcome.as_ref()?.refused_power()
+    }
 }
 
 /// One sampled task of a job.
@@ -115,6 +122,7 @@ struct SampledTask {
     seconds: f64,
     /// Whether it is part of a search that one point may decide, and its sample has not.
     may_end_early: bool,
+    refused_power: Option<String>,
 }
 
 /// Samples the tasks of one job.
@@ -147,6 +155,7 @@ pub fn time(plan: &Plan, policy: &Policy) -> Result<TimeEstimate, NoEstimate> {
             may_grow: false,
         },
         requested: Vec::new(),
+        refused_power: samples.iter().find_map(|sample| sample.refused_power.clone()),
     };
     if plan.may_usually_grow() && plan.may_have_searches() {
         let deadline = Instant::now() + REQUESTS_SAMPLING_MAX;
@@ -183,7 +192,7 @@ impl JobTrial<'_> {
         for position in order.filter(|position| *position < sample_count) {
             let index = position * self.plan.tasks() / sample_count;
             samples.push(if self.is_superfluous(index) {
-                SampledTask { index, seconds: 0.0, may_end_early: false }
+                SampledTask { index, seconds: 0.0, may_end_early: false, refused_power: None }
             } else {
                 self.sample(index).ok_or(NoEstimate::NoProgress)?
             });
@@ -208,7 +217,12 @@ impl JobTrial<'_> {
             self.answered.insert(index);
         }
         let may_end_early = task.may_end_early() && !slowest.ends_search();
-        Some(SampledTask { index, seconds: slowest.seconds, may_end_early })
+        Some(SampledTask {
+            index,
+            seconds: slowest.seconds,
+            may_end_early,
+            refused_power: slowest.refused_power(),
+        })
     }
 
     /// Runs the other tasks that may request scans. Returns whether the requests of all are known by the deadline.
@@ -240,6 +254,9 @@ impl TimeEstimate {
         self.caveats.may_grow |= work.may_go_on;
         for part in &work.parts {
             let timing = time_task(&part.task, part.formula);
+            if self.refused_power.is_none() {
+                self.refused_power = timing.as_ref().and_then(Timing::refused_power);
+            }
             if let Some(deciding) = timing.as_ref().filter(|timing| timing.ends_search()) {
                 self.seconds += deciding.seconds;
                 return Ok(());

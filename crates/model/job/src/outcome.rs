@@ -105,6 +105,12 @@ impl Outcome {
         self.kind().ends_search()
     }
 
+    /// Returns the reason for the first power that is refused for its length. It names the time and the `work` that are needed.
+    #[must_use]
+    pub fn refused_power(&self) -> Option<String> {
+        self.kind().refused_power()
+    }
+
     /// Returns a well-formed but different outcome for the same task, for drills.
     #[must_use]
     pub fn falsified(&self) -> Self {

@@ -93,6 +93,10 @@ impl JobCheck {
                 if let Ok(time) = Duration::try_from_secs_f64(estimate.seconds) {
                     self.time = ReplicaTime::Estimated(time);
                 }
+                self.warnings.extend(estimate.refused_power.map(|reason| JobWarning {
+                    kind: "refused_power",
+                    message: format!("the time leaves out a value that is refused: {reason}"),
+                }));
             }
             Err(reason) => {
                 let is_open = reason == NoEstimate::OpenRange;

@@ -510,6 +510,11 @@ pub(crate) trait OutcomeKind {
         false
     }
 
+    /// Returns the reason for the first power that is refused for its length.
+    fn refused_power(&self) -> Option<String> {
+        None
+    }
+
     /// The initial buffer capacity for encoding.
     fn capacity_hint(&self) -> usize {
         0

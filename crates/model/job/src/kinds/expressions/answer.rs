@@ -151,6 +151,13 @@ impl OutcomeKind for Vec<Answer> {
         Outcome::Answers(answers)
     }
 
+    fn refused_power(&self) -> Option<String> {
+        self.iter().find_map(|answer| match answer {
+            Answer::Refused(refusal) => refusal.of_long_power(),
+            _ => None,
+        })
+    }
+
     fn capacity_hint(&self) -> usize {
         // Most answers are `True`, which encodes to 25 bytes.
         12 + 25 * self.len()

@@ -292,6 +292,15 @@ impl Message {
     pub fn shown(value: impl fmt::Display) -> Self {
         Self::Text(value.to_string())
     }
+
+    /// Returns the first part of the message that has the template `wanted`.
+    fn part_with(&self, wanted: Words) -> Option<&Self> {
+        match self {
+            Self::Text(_) => None,
+            Self::Words(words, _) if *words == wanted => Some(self),
+            Self::Words(_, arguments) => arguments.iter().find_map(|argument| argument.part_with(wanted)),
+        }
+    }
 }
 
 impl From<Words> for Message {
@@ -327,6 +336,11 @@ impl fmt::Display for Message {
 }
 
 impl Refusal {
+    /// Returns the reason without its place, if a power is refused for its length.
+    pub(super) fn of_long_power(&self) -> Option<String> {
+        self.message.part_with(Words::LongPower).map(Message::to_string)
+    }
+
     /// Renders the message as text of at most [`TEXT_BYTES_MAX`] bytes, as the first answer version requires.
     #[must_use]
     pub fn rendered(self) -> Self {

@@ -129,6 +129,13 @@ impl OutcomeKind for ScannedBlocks {
         self.0.last().is_some_and(|block| block.end.is_some())
     }
 
+    fn refused_power(&self) -> Option<String> {
+        match self.0.last()?.end.as_ref()? {
+            BlockEnd::Refused(_, refusal) => refusal.of_long_power(),
+            BlockEnd::Counterexample(_) => None,
+        }
+    }
+
     /// Hides an end, or else denies a listed hit. Otherwise changes the value or the checksum of the first block.
     fn falsified(&self) -> Outcome {
         let mut blocks = self.0.clone();
