@@ -68,7 +68,7 @@ fn known_primes_of_each_form_are_proven() {
 
 /// Each length of transform from 6,000 bits up to the default allowance squares modulo one of these numbers.
 #[test]
-#[ignore = "long: six minutes"]
+#[ignore = "long: eight minutes"]
 fn known_primes_are_found_at_every_length_of_transform() {
     let mersenne = [19_937, 23_209, 44_497, 86_243, 110_503, 132_049, 216_091].map(|p| format!("2^{p} - 1"));
     let proth = [34_350, 54_792, 59_973, 80_190, 157_169].map(|n| format!("3*2^{n} + 1"));
