@@ -15,7 +15,8 @@ use std::sync::{
 
 use self::meter::MeasuredFork;
 
-pub use self::meter::{Parallelism, measure};
+pub use self::meter::{Parallelism, Probe, Probed, ThreadUse, measure, probe};
+pub(crate) use self::meter::{count_pass, count_pass_in_parts};
 
 thread_local! {
     /// Grows whenever another thread takes a part of this thread's work.

@@ -2,7 +2,10 @@
 //!
 //! A *strand* is what one thread runs between two forks or joins. The meter times every strand. Their sum is the work,
 //! and the longest chain of strands that wait for each other is the span (Blumofe and Leiserson, "Scheduling
-//! multithreaded computations by work stealing", 1999). Times are those of the clock, so a busy machine lengthens both.
+//! multithreaded computations by work stealing", 1999).
+//!
+//! [`measure`] reads the wall clock, which is cheap, but a busy machine lengthens both times. [`probe`] takes a thread's
+//! own clock, and also counts the bytes that the passes over long numbers move to and from the memory.
 
 use std::{
     cell::Cell,
@@ -45,22 +48,90 @@ impl AddAssign for Parallelism {
 /// Runs a computation and measures it. There is no measure of a computation that has used a parallel iterator, whose
 /// forks the meter does not see.
 pub fn measure<T>(computation: impl FnOnce() -> T) -> (T, Option<Parallelism>) {
+    let (value, measured) = metered(None, computation);
+    (value, measured.map(|measured| measured.parallelism))
+}
+
+/// The instruments of a benchmark.
+#[derive(Debug, Clone, Copy)]
+pub struct Probe {
+    pub read_thread: fn() -> ThreadUse,
+    /// A pass moves its bytes if the data that it walks through exceed this size.
+    pub cache_bytes: u64,
+}
+
+/// What the calling thread has used so far.
+#[derive(Debug, Clone, Copy)]
+pub struct ThreadUse {
+    pub time: Duration,
+    pub page_faults: u64,
+}
+
+/// The findings of a [`Probe`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Probed {
+    /// Its `serial` has a meaning only if the computation ran on one thread.
+    pub parallelism: Parallelism,
+    /// The span without the strands that had a page fault. The time of a fault depends on the system's other work.
+    pub span_without_faults: Duration,
+    /// The bytes that transforms, sums and residues have read and written in passes that exceed the cache.
+    pub traffic_bytes: u64,
+}
+
+/// Like [`measure`], with the instruments of a benchmark.
+pub fn probe<T>(probe: Probe, computation: impl FnOnce() -> T) -> (T, Option<Probed>) {
+    metered(Some(probe), computation)
+}
+
+fn metered<T>(probe: Option<Probe>, computation: impl FnOnce() -> T) -> (T, Option<Probed>) {
     let meter = Arc::new(ForkMeter {
         started: Instant::now(),
+        probe,
         runnable: AtomicU64::new(1),
         parallel_ns: AtomicU64::new(0),
+        traffic_bytes: AtomicU64::new(0),
         has_unseen_forks: AtomicBool::new(false),
     });
-    let outer = PATH.replace(Some(StrandPath::new(&meter)));
+    let first = StrandPath::new(&meter);
+    let start_ns = first.since.time_ns;
+    let outer = PATH.replace(Some(first));
     let value = computation();
     let path = PATH.replace(outer).filter(|_| !meter.has_unseen_forks.load(Ordering::Relaxed));
-    let parallelism = path.map(|mut path| {
-        let elapsed_ns = path.end_strand();
+    let probed = path.map(|mut path| {
+        let elapsed_ns = path.end_strand().saturating_sub(start_ns);
         let serial_ns = elapsed_ns.saturating_sub(meter.parallel_ns.load(Ordering::Relaxed));
         let [work, span, serial] = [path.work_ns, path.span_ns, serial_ns].map(Duration::from_nanos);
-        Parallelism { work, span, serial }
+        Probed {
+            parallelism: Parallelism { work, span, serial },
+            span_without_faults: Duration::from_nanos(path.faultless_span_ns),
+            traffic_bytes: meter.traffic_bytes.load(Ordering::Relaxed),
+        }
     });
-    (value, parallelism)
+    (value, probed)
+}
+
+/// Counts a pass that reads and writes `moved_bytes` in all, unless the `extent_bytes` that it walks through fit the cache.
+pub(crate) fn count_pass(extent_bytes: usize, moved_bytes: usize) {
+    count_pass_in_parts(extent_bytes, 0, moved_bytes);
+}
+
+/// Like [`count_pass`], for work on one part after another. Parts that exceed the cache count their own passes instead.
+pub(crate) fn count_pass_in_parts(extent_bytes: usize, part_bytes: usize, moved_bytes: usize) {
+    with_meter(|meter| {
+        let beyond_cache = part_bytes as u64..extent_bytes as u64;
+        if meter.probe.is_some_and(|probe| beyond_cache.contains(&probe.cache_bytes)) {
+            meter.traffic_bytes.fetch_add(moved_bytes as u64, Ordering::Relaxed);
+        }
+    });
+}
+
+/// Calls `visit` if this thread runs a strand of a measured computation.
+fn with_meter(visit: impl FnOnce(&ForkMeter)) {
+    let path = PATH.take();
+    if let Some(path) = &path {
+        visit(&path.meter);
+    }
+    PATH.set(path);
 }
 
 thread_local! {
@@ -71,48 +142,61 @@ thread_local! {
 /// The state that all threads of one measured computation share.
 struct ForkMeter {
     started: Instant,
+    probe: Option<Probe>,
     /// The number of strands that run or could run.
     runnable: AtomicU64,
     /// The ends of the periods with several runnable strands minus their starts, modulo 2^64.
     parallel_ns: AtomicU64,
+    traffic_bytes: AtomicU64,
     has_unseen_forks: AtomicBool,
 }
 
+/// The start or the end of a strand.
+#[derive(Clone, Copy)]
+struct MeterReading {
+    time_ns: u64,
+    page_faults: u64,
+}
+
 impl ForkMeter {
-    fn now_ns(&self) -> u64 {
-        u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX)
+    fn read(&self) -> MeterReading {
+        let ThreadUse { time, page_faults } = match self.probe {
+            Some(probe) => (probe.read_thread)(),
+            None => ThreadUse { time: self.started.elapsed(), page_faults: 0 },
+        };
+        MeterReading { time_ns: u64::try_from(time.as_nanos()).unwrap_or(u64::MAX), page_faults }
     }
 }
 
 /// The finished strands of one branch, with those of its forks, and the start of its current strand.
 struct StrandPath {
     meter: Arc<ForkMeter>,
-    since_ns: u64,
+    since: MeterReading,
     work_ns: u64,
     span_ns: u64,
+    faultless_span_ns: u64,
 }
 
 impl StrandPath {
     fn new(meter: &Arc<ForkMeter>) -> Self {
-        Self { meter: Arc::clone(meter), since_ns: meter.now_ns(), work_ns: 0, span_ns: 0 }
+        Self { meter: Arc::clone(meter), since: meter.read(), work_ns: 0, span_ns: 0, faultless_span_ns: 0 }
     }
 
     /// Returns the time of the end.
     fn end_strand(&mut self) -> u64 {
-        let now_ns = self.meter.now_ns();
-        let strand_ns = now_ns.saturating_sub(self.since_ns);
+        let now = self.meter.read();
+        let strand_ns = now.time_ns.saturating_sub(self.since.time_ns);
         self.work_ns += strand_ns;
         self.span_ns += strand_ns;
-        now_ns
+        if now.page_faults == self.since.page_faults {
+            self.faultless_span_ns += strand_ns;
+        }
+        now.time_ns
     }
 }
 
 pub(super) fn note_unseen_fork() {
-    let path = PATH.take();
-    if let Some(path) = &path {
-        path.meter.has_unseen_forks.store(true, Ordering::Relaxed);
-    }
-    PATH.set(path);
+    with_meter(|meter| meter.has_unseen_forks.store(true, Ordering::Relaxed));
 }
 
 /// A fork into two branches. It suspends the calling thread's path until it is dropped.
@@ -120,6 +204,7 @@ pub(super) struct MeasuredFork {
     parent: StrandPath,
     work_ns: AtomicU64,
     span_ns: AtomicU64,
+    faultless_span_ns: AtomicU64,
     has_finished_branch: AtomicBool,
 }
 
@@ -135,6 +220,7 @@ impl MeasuredFork {
             parent,
             work_ns: AtomicU64::new(0),
             span_ns: AtomicU64::new(0),
+            faultless_span_ns: AtomicU64::new(0),
             has_finished_branch: AtomicBool::new(false),
         })
     }
@@ -150,6 +236,7 @@ impl Drop for MeasuredFork {
         let mut path = StrandPath::new(&self.parent.meter);
         path.work_ns = self.parent.work_ns + *self.work_ns.get_mut();
         path.span_ns = self.parent.span_ns + *self.span_ns.get_mut();
+        path.faultless_span_ns = self.parent.faultless_span_ns + *self.faultless_span_ns.get_mut();
         PATH.set(Some(path));
     }
 }
@@ -165,6 +252,7 @@ impl Drop for MeasuredBranch<'_> {
         let now_ns = path.end_strand();
         self.fork.work_ns.fetch_add(path.work_ns, Ordering::Relaxed);
         self.fork.span_ns.fetch_max(path.span_ns, Ordering::Relaxed);
+        self.fork.faultless_span_ns.fetch_max(path.faultless_span_ns, Ordering::Relaxed);
         // The later branch hands its place to the strand after the join.
         let is_earlier = !self.fork.has_finished_branch.swap(true, Ordering::Relaxed);
         if is_earlier && path.meter.runnable.fetch_sub(1, Ordering::Relaxed) == 2 {

@@ -9,7 +9,11 @@ use super::{
     simd::Registers,
     tree::FftPlan,
 };
-use crate::{control::Control, parallel::join_if, thresholds::Thresholds};
+use crate::{
+    control::Control,
+    parallel::{count_pass, join_if},
+    thresholds::Thresholds,
+};
 
 /// The transform sizes up to 256 blocks. A size in between would take more steps, and so be no faster than
 /// the next.
@@ -69,6 +73,7 @@ fn convolve(fft: Fft, a: &[u64], b: Option<&[u64]>, bits: u32, blocks: usize) ->
     let plan = FftPlan::for_blocks(blocks, fft.thresholds);
     let root = plan.root(fft.registers);
     let mut data = Buffer::new(blocks);
+    count_pass(blocks * size_of::<FftBlock>(), size_of_val(a));
     let source = |first, to: &mut [FftBlock]| spread(fft.registers, a, bits, first, blocks, to);
     match (b, plan.parts().filter(|_| blocks >= fft.thresholds.parts_blocks)) {
         (None, _) => root.multiply(data.blocks(), Some(&source), None),
@@ -85,6 +90,7 @@ fn convolve(fft: Fft, a: &[u64], b: Option<&[u64]>, bits: u32, blocks: usize) ->
                 let source = |first, to: &mut [FftBlock]| {
                     spread_sum(fft.registers, b, bits, factors, first, length, to);
                 };
+                count_pass(size_of_val(part), size_of_val(b));
                 root.child(index).transform(other.blocks(), Some(&source));
                 root.child(index).multiply(part, None, Some(other.as_slice()));
             }
@@ -105,6 +111,7 @@ pub struct TransformedFactor {
 impl TransformedFactor {
     fn new(fft: Fft, words: &[u64], bits: u32, mut buffer: Buffer) -> Self {
         let blocks = buffer.blocks().len();
+        count_pass(blocks * size_of::<FftBlock>(), size_of_val(words));
         let source = |first, to: &mut [FftBlock]| spread(fft.registers, words, bits, first, blocks, to);
         FftPlan::for_blocks(blocks, fft.thresholds)
             .root(fft.registers)
@@ -138,6 +145,7 @@ impl TransformedFactor {
         let Self { fft, bits, .. } = *self;
         let other = self.buffer.as_slice();
         let blocks = other.len();
+        count_pass(size_of_val(other), size_of_val(factor));
         let mut data = Buffer::new(blocks);
         let source = |first, to: &mut [FftBlock]| spread(fft.registers, factor, bits, first, blocks, to);
         FftPlan::for_blocks(blocks, fft.thresholds).root(fft.registers).multiply(

@@ -17,7 +17,7 @@ use super::{
     limbs,
     simd::{Lanes, Registers, SimdRoutine},
 };
-use crate::parallel::join;
+use crate::parallel::{count_pass, join};
 
 /// A product is rejected if a coefficient reaches this magnitude, which is safely below `2^51`.
 const COEFFICIENT_MAX: f64 = 2e15;
@@ -180,6 +180,7 @@ pub(super) fn propagate_carries(
     words: usize,
 ) -> Option<(Integer, i64)> {
     let half_bytes = data.len() * bits as usize;
+    count_pass(size_of_val(data), size_of_val(data) + 2 * half_bytes);
     let scale = 1.0 / f64::from(u32::try_from(data.len()).ok()?);
     let write = |limbs: &mut [MaybeUninit<u64>]| {
         // SAFETY: bytes have no alignment, and any eight of them are a limb.

@@ -15,7 +15,7 @@ use super::{
     MulBackend,
     limbs::{self, bits, shift, signed, with_room},
 };
-use crate::parallel::for_each_chunk;
+use crate::parallel::{count_pass, for_each_chunk};
 
 static ZERO: Integer = Integer::new();
 /// At the ends of a range, up to this many limbs are moved one by one.
@@ -83,6 +83,12 @@ impl<'n> Addend<'n> {
     pub(crate) fn bits_max(&self) -> u64 {
         let factor_bits = self.times.saturating_sub(1).bit_width();
         if self.end == 0 { 0 } else { self.end.saturating_add_signed(self.up) + u64::from(factor_bits) }
+    }
+
+    /// The bytes of the range that reach the `words` lowest limbs of a sum.
+    fn read_bytes(&self, words: usize) -> usize {
+        let top = self.end.saturating_add_signed(self.up).min(64 * words as u64);
+        shift(top.saturating_sub(self.up.max(0).unsigned_abs()) / 8)
     }
 
     /// Computes this addend with GMP.
@@ -273,6 +279,8 @@ pub(super) fn wrapping_sum(
     let mut addends: Vec<Addend<'_>> = addends.iter().map(|addend| addend.negated_if(negates)).collect();
     // The first addend is written instead of added, if its sign and factor allow it.
     addends.sort_by_key(|addend| (addend.is_negative || addend.times != 1, u64::MAX - addend.end));
+    let read_bytes: usize = addends.iter().map(|addend| addend.read_bytes(words)).sum();
+    count_pass(read_bytes + 8 * words, read_bytes + 8 * words);
     let write = |limbs: &mut [MaybeUninit<u64>]| {
         let carries = Mutex::new(vec![0; words.div_ceil(chunk_words)]);
         for_each_chunk(limbs, chunk_words, &|index, chunk| {

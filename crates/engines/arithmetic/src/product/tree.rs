@@ -25,7 +25,7 @@ use super::{
     twiddles::{self, RADIX4_TURNS, UnitAngle},
 };
 use crate::{
-    parallel::{for_each_chunk, join},
+    parallel::{count_pass, count_pass_in_parts, for_each_chunk, join},
     thresholds::Thresholds,
 };
 
@@ -169,6 +169,7 @@ impl<'p> FftNode<'p> {
             return self.registers.run(SubtreeTransform(subtree));
         }
         self.split(data, source);
+        self.count_children(data, 2);
         self.for_each_child(data, &|child, data| self.child(child).transform(data, None));
     }
 
@@ -187,6 +188,7 @@ impl<'p> FftNode<'p> {
             return self.registers.run(SubtreeProduct { subtree, other });
         }
         self.split(data, source);
+        self.count_children(data, if other.is_some() { 3 } else { 2 });
         self.for_each_child(data, &|child, data| {
             let other = other.map(|other| &other[child * data.len()..][..data.len()]);
             self.child(child).multiply(data, None, other);
@@ -237,6 +239,7 @@ impl<'p> FftNode<'p> {
         source: Option<CoefficientSource<'_>>,
     ) {
         let length = data.len() / RADIX;
+        count_pass(size_of_val(data), size_of_val(data) * if source.is_some() { 1 } else { 2 });
         let mut parts = data.chunks_exact_mut(length);
         let parts = array::from_fn(|_| parts.next().unwrap_or_default());
         for_each_range(parts, 0, &|mut parts: [&mut [FftBlock]; RADIX], first| {
@@ -247,6 +250,13 @@ impl<'p> FftNode<'p> {
             }
             self.registers.run(Butterflies::<B, RADIX, IS_INVERSE> { parts, butterfly });
         });
+    }
+
+    /// Counts the traffic of the work on the children, which reads and writes `times` as many bytes as the node has.
+    fn count_children(self, data: &[FftBlock], times: usize) {
+        let radix = if let FftPlan::MixedRadix { children, .. } = self.plan { children.len() } else { 4 };
+        let bytes = size_of_val(data);
+        count_pass_in_parts(bytes, bytes / radix, times * bytes);
     }
 
     /// Applies `visit` to the number and the blocks of each child, in parallel if the data is large.

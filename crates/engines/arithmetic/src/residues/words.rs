@@ -16,7 +16,7 @@ use super::{
     prime::RANDOM_PRIME_BITS,
     word::Word,
 };
-use crate::parallel::join;
+use crate::parallel::{count_pass, join};
 
 /// The number of limbs per reduction. The sums of the halves of their products stay below 2^71.
 pub(crate) const BLOCK_WORDS: usize = 128;
@@ -109,13 +109,20 @@ impl WordReducer {
 
     /// Like [`WordReducer::form`], on all threads in chunks of at least `chunk_words` limbs.
     pub fn form_in_chunks(&self, words: &[u64], chunk_words: usize) -> u64 {
+        if words.len() > 2 * chunk_words {
+            count_pass(size_of_val(words), size_of_val(words));
+        }
+        self.form_by_halves(words, chunk_words)
+    }
+
+    fn form_by_halves(&self, words: &[u64], chunk_words: usize) -> u64 {
         if words.len() <= 2 * chunk_words {
             return self.form(words);
         }
         let (low, high) = words.split_at(words.len() / 2);
         let weight = self.power_of_two(64 * low.len() as u64);
         let (low, high) =
-            join(|| self.form_in_chunks(low, chunk_words), || self.form_in_chunks(high, chunk_words));
+            join(|| self.form_by_halves(low, chunk_words), || self.form_by_halves(high, chunk_words));
         self.modulus.add(self.modulus.product(high, weight), low)
     }
 
