@@ -56,7 +56,7 @@ use self::{participants::LongStreams, reports::ResultParts};
 use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
-    history::{KnownEntries, ReleaseCounts, know_all_formulas, plan_for_earlier_versions},
+    history::{KnownEntries, ReleaseCounts, known_to_all, plan_for_earlier_versions},
     member_group::{MemberChangeError, MemberGroup, RotationError},
     queries,
     refusal::RequestRefusal,
@@ -649,10 +649,9 @@ fn plan(
     let file: Option<Arc<str>> = file.map(Into::into);
     let plan = match plan_for_earlier_versions(&spec, file.clone(), answers, workers) {
         Some(plan) => plan,
-        None if know_all_formulas(answers, workers) => {
-            Plan::new(&spec, file.clone())?.with_all_formulas(&spec.policy)
+        None => {
+            Plan::new(&spec, file.clone())?.with_all_formulas(&spec.policy, known_to_all(answers, workers))
         }
-        None => Plan::new(&spec, file.clone())?,
     };
     let is_question = is_question.unwrap_or_else(|| reads_as_question(&text));
     // The coordinator drops finished questions and cannot detect a resubmission, so each question gets a

@@ -244,10 +244,12 @@ pub(crate) fn plan_for_earlier_versions(
         .find_map(move |known| plan_for_version(spec, file.clone(), Version::try_from(known).ok()?))
 }
 
-/// Returns whether the client and every connected worker know all formulas. The job's policy may need any of the workers.
-pub(crate) fn know_all_formulas(client_answers: Option<u32>, workers: ReleaseCounts) -> bool {
-    let version = Version::WITH_ALL_FORMULAS.number();
-    client_answers >= Some(version) && workers.all[..version as usize - 1].iter().all(|count| *count == 0)
+/// Returns the highest version that the client and every connected worker know. A job gets only the formulas of that
+/// version, because its policy may need any of the workers.
+pub(crate) fn known_to_all(client_answers: Option<u32>, workers: ReleaseCounts) -> Version {
+    let of_workers = (1..).zip(workers.all).find(|(_, count)| *count > 0).map(|(version, _)| version);
+    let lowest = client_answers.unwrap_or(1).min(of_workers.unwrap_or(Version::HIGHEST.number()));
+    Version::try_from(lowest).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -273,11 +275,13 @@ mod tests {
     fn an_earlier_client_or_one_earlier_worker_keeps_a_job_to_the_earlier_formulas() {
         let releases = WorkerReleases::default();
         let count = |version: u32| releases.count(&Capabilities::from_iter([("answers", version)]));
-        let _connected = [9, 9, 9].map(count);
-        let known = |client| know_all_formulas(client, releases.counts());
-        assert_eq!([None, Some(8), Some(9)].map(known), [false, false, true]);
-        let _earlier = count(8);
-        assert!(!known(Some(9)));
+        let _connected = [10, 10, 10].map(count);
+        let known = |client| known_to_all(client, releases.counts()).number();
+        assert_eq!([None, Some(8), Some(9), Some(10), Some(99)].map(known), [1, 8, 9, 10, 10]);
+        let _earlier = count(9);
+        assert_eq!(known(Some(10)), 9);
+        let _earliest = count(8);
+        assert_eq!(known(Some(9)), 8);
     }
 
     #[test]

@@ -130,7 +130,11 @@ fn note_if_helping(owner: &Arc<AtomicU64>) {
 
 #[cfg(test)]
 mod tests {
-    use std::{sync::Barrier, time::Instant};
+    use std::{
+        cell::Cell,
+        sync::Barrier,
+        time::{Duration, Instant},
+    };
 
     use rayon::prelude::*;
 
@@ -174,6 +178,43 @@ mod tests {
             // One thread runs the strands in order, and the last has no other beside it.
             assert!(threads > 1 || serial >= alone + c && elapsed >= serial + a + b);
         }
+    }
+
+    thread_local! {
+        static USED: Cell<ThreadUse> = const { Cell::new(ThreadUse { time: Duration::ZERO, page_faults: 0 }) };
+    }
+
+    fn probed(cache_bytes: u64, computation: impl FnOnce() + Send) -> Probed {
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(1).build().expect("a thread starts");
+        let instruments = Probe { read_thread: || USED.get(), cache_bytes };
+        pool.install(|| probe(instruments, computation)).1.expect("all forks are joins")
+    }
+
+    #[test]
+    fn a_probe_takes_the_threads_time_and_leaves_page_faults_out_of_its_second_span() {
+        // The wall clock advances far more than the thread's.
+        let strand = |nanoseconds: u64, page_faults: u64| {
+            std::hint::black_box(crate::product::sample(10_000, 0));
+            let used = USED.get();
+            let time = used.time + Duration::from_nanos(nanoseconds);
+            USED.set(ThreadUse { time, page_faults: used.page_faults + page_faults });
+        };
+        let found = probed(0, || {
+            strand(1, 0);
+            join(|| strand(10, 0), || strand(100, 1));
+        });
+        let times = [found.parallelism.work, found.parallelism.span, found.span_without_faults];
+        assert_eq!(times, [111, 101, 11].map(Duration::from_nanos));
+    }
+
+    #[test]
+    fn a_probe_counts_only_the_passes_that_exceed_its_cache() {
+        let passes = || {
+            count_pass(1_000, 1);
+            join(|| count_pass(1_001, 10), || count_pass_in_parts(4_000, 1_000, 100));
+            count_pass_in_parts(4_004, 1_001, 1_000);
+        };
+        assert_eq!([1_000, 4_004].map(|cache_bytes| probed(cache_bytes, passes).traffic_bytes), [110, 0]);
     }
 
     #[test]

@@ -9,8 +9,18 @@ pub struct Thresholds {
     pub chunk_words: usize,
     /// Transforms of up to this many blocks have cached tables of twiddle factors. A power of four.
     pub table_blocks: usize,
-    /// From this many blocks on, the second factor of a product is transformed part by part. Above `table_blocks`.
+    /// From this many blocks on, the second factor of a product is transformed part by part. Above `table_blocks` and
+    /// `column_blocks`.
     pub parts_blocks: usize,
+    /// A transform with more blocks than this is split by several levels in one pass.
+    pub column_blocks: usize,
+    /// That pass ends at rows of at most this many blocks, unless it would have too many. At least 32, and at most
+    /// `column_blocks`.
+    pub row_blocks: usize,
+    /// With more rows than this, it would read pieces that are too short to be prefetched. At least the largest radix.
+    pub rows_max: usize,
+    /// It holds about this many blocks in the cache at a time. A power of two.
+    pub strip_blocks: usize,
     /// Quotients and roots of at least this many bits use Newton's iteration instead of GMP.
     pub newton_bits: u64,
     /// That iteration starts from at most this many bits, which GMP computes.
@@ -39,6 +49,10 @@ impl Thresholds {
         chunk_words: 1 << 13,
         table_blocks: 4 * DERIVED_BLOCKS_MAX,
         parts_blocks: 1 << 19,
+        column_blocks: 1 << 13,
+        row_blocks: 1 << 10,
+        rows_max: 128,
+        strip_blocks: 1 << 11,
         newton_bits: 100_000,
         newton_start_bits: 20_000,
         long_bits: 1 << 23,
@@ -56,6 +70,10 @@ impl Thresholds {
         chunk_words: 7,
         table_blocks: 256,
         parts_blocks: 320,
+        column_blocks: 64,
+        row_blocks: 32,
+        rows_max: 16,
+        strip_blocks: 128,
         newton_bits: 1_000,
         newton_start_bits: 200,
         long_bits: 2_000,

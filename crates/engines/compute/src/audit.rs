@@ -57,6 +57,14 @@ pub fn is_auditable(task: &Task, formula: Formula) -> bool {
     kinds::of(task).is_auditable(formula)
 }
 
+/// Returns why no audit of the task can succeed, if no machine can make a witness for any of these formulas.
+pub fn obstacle(task: &Task, formulas: &[Formula]) -> Option<EngineError> {
+    let kind = kinds::of(task);
+    let auditable = formulas.iter().filter(|formula| kind.is_auditable(**formula));
+    let obstacles: Option<Vec<_>> = auditable.map(|formula| kind.check_witness(*formula).err()).collect();
+    obstacles?.into_iter().next()
+}
+
 /// The maximum size of a witness for this task, or 0 if the audit needs no witness.
 pub fn witness_bytes_max(task: &Task, formula: Formula) -> u64 {
     kinds::of(task).witness_bytes_max(formula)

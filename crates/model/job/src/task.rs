@@ -156,9 +156,7 @@ impl Task {
     #[must_use]
     pub fn needs_in(&self, answers: Version) -> Vec<Need> {
         let mut needs = self.needs();
-        if self.gains_formula_in(answers) {
-            needs.push(CLOSED_FORMS.at_least(1));
-        }
+        needs.extend(answers.last_gain(self.formulas()).map(|(_, least)| CLOSED_FORMS.at_least(least)));
         needs
     }
 
@@ -166,11 +164,6 @@ impl Task {
     #[must_use]
     pub fn needs_sandbox(&self) -> bool {
         self.needs().iter().any(|need| need.is_behind(&SANDBOX))
-    }
-
-    /// Returns whether the task has a formula in this version of answers that it lacks in the first.
-    pub(crate) fn gains_formula_in(&self, answers: Version) -> bool {
-        answers.formulas(self.formulas()) != Version::First.formulas(self.formulas())
     }
 
     /// Counts the methods that the task has in a job with this version of answers.
@@ -183,6 +176,12 @@ impl Task {
     #[must_use]
     pub fn audit_error_log2(&self) -> Option<i32> {
         self.kind().audit_error_log2()
+    }
+
+    /// Returns whether an audit also compares some hexadecimal digits with a series that no formula of the task uses.
+    #[must_use]
+    pub fn audits_by_second_series(&self) -> bool {
+        self.kind().audits_by_second_series()
     }
 
     #[must_use]

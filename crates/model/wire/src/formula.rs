@@ -68,9 +68,11 @@ pub enum Formula {
     FirstForm,
     /// A closed form, or the one that it `equals`, lowered by the second rules.
     SecondForm,
+    /// Euler's constant: Brent and `McMillan`'s quotient without its correction term, at twice the argument.
+    BesselQuotient,
 }
 
-const NAMES: [(Formula, &str); 29] = [
+const NAMES: [(Formula, &str); 30] = [
     (Formula::Direct, "direct"),
     (Formula::Chudnovsky, "chudnovsky"),
     (Formula::GaussLegendre, "gauss-legendre"),
@@ -100,6 +102,7 @@ const NAMES: [(Formula, &str); 29] = [
     (Formula::ZunigaRoot, "zuniga-root"),
     (Formula::FirstForm, "first-form"),
     (Formula::SecondForm, "second-form"),
+    (Formula::BesselQuotient, "bessel-quotient"),
 ];
 
 /// Returns a task's formulas with the two fastest first. A task lists them so, except for pi: the Gauss-Legendre iteration
@@ -153,6 +156,7 @@ impl Formula {
             | Self::IntegerRoot
             | Self::PellSeries
             | Self::BrentMcMillan
+            | Self::BesselQuotient
             | Self::Sweeney
             | Self::GaussMean
             | Self::Brown

@@ -28,10 +28,15 @@ FORMULAS = {
     "ClosedForm": ["first-form", "second-form"],
 }
 """By which formulas a constant, or a job's own series, can be computed."""
-_FORMULAS_OF_VERSION_9 = {"E": "reciprocal-series", "Catalan": "zuniga", "Lemniscate": "zuniga-root"}
-"""The further formula that a constant has from version 9 of answers on."""
+_ADDED_FORMULAS = {
+    "E": (9, "reciprocal-series"),
+    "Catalan": (9, "zuniga"),
+    "Lemniscate": (9, "zuniga-root"),
+    "EulerGamma": (10, "bessel-quotient"),
+}
+"""The version of answers from which a constant has a further formula, and that formula."""
 KNOWN_FORMULAS = {name for names in FORMULAS.values() for name in names}
-KNOWN_FORMULAS |= {"direct", "audit", *_FORMULAS_OF_VERSION_9.values()}
+KNOWN_FORMULAS |= {"direct", "audit", *(name for _, name in _ADDED_FORMULAS.values())}
 
 _CONSTANTS = {
     "pi": "Pi",
@@ -94,7 +99,8 @@ def ways_of(task: Task, answers: list[int]) -> tuple[int, int]:
             | {"Excerpts": [constant, *_]}
         ):
             name = next(iter(constant)) if isinstance(constant, dict) else constant
-            return len(FORMULAS[name]) + (answers >= [9] and name in _FORMULAS_OF_VERSION_9), 1
+            has_added = name in _ADDED_FORMULAS and answers >= [_ADDED_FORMULAS[name][0]]
+            return len(FORMULAS[name]) + has_added, 1
         case {"Series": _}:
             return len(FORMULAS["Series"]), 1
         case (

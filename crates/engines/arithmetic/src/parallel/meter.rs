@@ -70,7 +70,7 @@ pub struct ThreadUse {
 /// The findings of a [`Probe`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Probed {
-    /// Its `serial` has a meaning only if the computation ran on one thread.
+    /// Its `serial` is by the wall clock, and includes the readings of the probe.
     pub parallelism: Parallelism,
     /// The span without the strands that had a page fault. The time of a fault depends on the system's other work.
     pub span_without_faults: Duration,
@@ -92,13 +92,11 @@ fn metered<T>(probe: Option<Probe>, computation: impl FnOnce() -> T) -> (T, Opti
         traffic_bytes: AtomicU64::new(0),
         has_unseen_forks: AtomicBool::new(false),
     });
-    let first = StrandPath::new(&meter);
-    let start_ns = first.since.time_ns;
-    let outer = PATH.replace(Some(first));
+    let outer = PATH.replace(Some(StrandPath::new(&meter)));
     let value = computation();
     let path = PATH.replace(outer).filter(|_| !meter.has_unseen_forks.load(Ordering::Relaxed));
     let probed = path.map(|mut path| {
-        let elapsed_ns = path.end_strand().saturating_sub(start_ns);
+        let elapsed_ns = path.end_strand();
         let serial_ns = elapsed_ns.saturating_sub(meter.parallel_ns.load(Ordering::Relaxed));
         let [work, span, serial] = [path.work_ns, path.span_ns, serial_ns].map(Duration::from_nanos);
         Probed {
@@ -151,27 +149,25 @@ struct ForkMeter {
     has_unseen_forks: AtomicBool,
 }
 
-/// The start or the end of a strand.
-#[derive(Clone, Copy)]
-struct MeterReading {
-    time_ns: u64,
-    page_faults: u64,
+impl ForkMeter {
+    fn now_ns(&self) -> u64 {
+        nanoseconds(self.started.elapsed())
+    }
+
+    fn read_thread(&self) -> Option<ThreadUse> {
+        self.probe.map(|probe| (probe.read_thread)())
+    }
 }
 
-impl ForkMeter {
-    fn read(&self) -> MeterReading {
-        let ThreadUse { time, page_faults } = match self.probe {
-            Some(probe) => (probe.read_thread)(),
-            None => ThreadUse { time: self.started.elapsed(), page_faults: 0 },
-        };
-        MeterReading { time_ns: u64::try_from(time.as_nanos()).unwrap_or(u64::MAX), page_faults }
-    }
+fn nanoseconds(time: Duration) -> u64 {
+    u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
 /// The finished strands of one branch, with those of its forks, and the start of its current strand.
 struct StrandPath {
     meter: Arc<ForkMeter>,
-    since: MeterReading,
+    since_ns: u64,
+    thread_at_start: Option<ThreadUse>,
     work_ns: u64,
     span_ns: u64,
     faultless_span_ns: u64,
@@ -179,19 +175,33 @@ struct StrandPath {
 
 impl StrandPath {
     fn new(meter: &Arc<ForkMeter>) -> Self {
-        Self { meter: Arc::clone(meter), since: meter.read(), work_ns: 0, span_ns: 0, faultless_span_ns: 0 }
+        let thread_at_start = meter.read_thread();
+        Self {
+            meter: Arc::clone(meter),
+            since_ns: meter.now_ns(),
+            thread_at_start,
+            work_ns: 0,
+            span_ns: 0,
+            faultless_span_ns: 0,
+        }
     }
 
     /// Returns the time of the end.
     fn end_strand(&mut self) -> u64 {
-        let now = self.meter.read();
-        let strand_ns = now.time_ns.saturating_sub(self.since.time_ns);
+        let now_ns = self.meter.now_ns();
+        let mut strand_ns = now_ns.saturating_sub(self.since_ns);
+        let mut has_faults = false;
+        if let Some((start, end)) = self.thread_at_start.zip(self.meter.read_thread()) {
+            // The thread's time includes its own slow readings, and the wall clock includes the turns of other threads.
+            strand_ns = strand_ns.min(nanoseconds(end.time.saturating_sub(start.time)));
+            has_faults = end.page_faults != start.page_faults;
+        }
         self.work_ns += strand_ns;
         self.span_ns += strand_ns;
-        if now.page_faults == self.since.page_faults {
+        if !has_faults {
             self.faultless_span_ns += strand_ns;
         }
-        now.time_ns
+        now_ns
     }
 }
 

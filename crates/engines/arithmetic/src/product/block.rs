@@ -112,10 +112,4 @@ impl<L: Lanes> ComplexVector<L> {
         let two = L::all(2.0);
         Self { re: self.re.times_minus(two, other.re), im: self.im.times_minus(two, other.im) }
     }
-
-    /// Concatenates `self` and `above`, and extracts one vector starting at lane `from`.
-    #[inline(always)]
-    pub(super) fn across(self, above: Self, from: usize) -> Self {
-        Self { re: self.re.across(above.re, from), im: self.im.across(above.im, from) }
-    }
 }

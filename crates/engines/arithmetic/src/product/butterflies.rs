@@ -34,32 +34,69 @@ impl<B: Butterfly<RADIX>, const RADIX: usize, const IS_INVERSE: bool> SimdRoutin
     #[inline(always)]
     fn call<L: Lanes>(self) {
         let Self { parts, butterfly } = self;
-        let length = parts[0].len();
-        // Use plain loops. The compiler unrolls those with constant bounds, but does not always inline
-        // iterator chains.
-        let mut part = 1;
-        while part < RADIX {
-            assert!(parts[part].len() == length);
-            part += 1;
+        apply::<L, B, RADIX, IS_INVERSE>(&butterfly, None, parts);
+    }
+}
+
+/// Like [`Butterflies`], but writes the results to other parts.
+pub(super) struct MovingButterflies<'d, B, const RADIX: usize, const IS_INVERSE: bool> {
+    pub(super) from: [&'d [FftBlock]; RADIX],
+    pub(super) to: [&'d mut [FftBlock]; RADIX],
+    pub(super) butterfly: B,
+}
+
+impl<B: Butterfly<RADIX>, const RADIX: usize, const IS_INVERSE: bool> SimdRoutine
+    for MovingButterflies<'_, B, RADIX, IS_INVERSE>
+{
+    type Output = ();
+
+    #[inline(always)]
+    fn call<L: Lanes>(self) {
+        let Self { from, to, butterfly } = self;
+        apply::<L, B, RADIX, IS_INVERSE>(&butterfly, Some(from), to);
+    }
+}
+
+/// Fills `parts` with the results for `inputs`, or for their own contents.
+#[inline(always)]
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "it writes through the parts, and keeps their addresses in registers"
+)]
+fn apply<L: Lanes, B: Butterfly<RADIX>, const RADIX: usize, const IS_INVERSE: bool>(
+    butterfly: &B,
+    inputs: Option<[&[FftBlock]; RADIX]>,
+    parts: [&mut [FftBlock]; RADIX],
+) {
+    let length = parts[0].len();
+    // Use plain loops. The compiler unrolls those with constant bounds, but does not always inline
+    // iterator chains.
+    let mut part = 0;
+    while part < RADIX {
+        assert!(parts[part].len() == length);
+        if let Some(inputs) = inputs {
+            assert!(inputs[part].len() == length);
         }
-        #[expect(clippy::needless_range_loop, reason = "the index selects a block of every part")]
-        for index in 0..length {
-            let mut from = 0;
-            while from < WIDTH {
-                let mut values = [ComplexVector::<L>::all([0.0, 0.0]); RADIX];
-                part = 0;
-                while part < RADIX {
-                    values[part] = ComplexVector::load(&parts[part][index], from);
-                    part += 1;
-                }
-                let values = if IS_INVERSE { butterfly.combine(values) } else { butterfly.split(values) };
-                part = 0;
-                while part < RADIX {
-                    values[part].store(&mut parts[part][index], from);
-                    part += 1;
-                }
-                from += L::COUNT;
+        part += 1;
+    }
+    for index in 0..length {
+        let mut from = 0;
+        while from < WIDTH {
+            let mut values = [ComplexVector::<L>::all([0.0, 0.0]); RADIX];
+            part = 0;
+            while part < RADIX {
+                let block =
+                    if let Some(inputs) = inputs { &inputs[part][index] } else { &parts[part][index] };
+                values[part] = ComplexVector::load(block, from);
+                part += 1;
             }
+            let values = if IS_INVERSE { butterfly.combine(values) } else { butterfly.split(values) };
+            part = 0;
+            while part < RADIX {
+                values[part].store(&mut parts[part][index], from);
+                part += 1;
+            }
+            from += L::COUNT;
         }
     }
 }

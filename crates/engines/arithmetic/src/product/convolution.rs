@@ -5,9 +5,10 @@ use rug::Integer;
 use super::{
     block::{FftBlock, WIDTH},
     buffer::Buffer,
-    digits::{digit_bits, digits, propagate_carries, spread, spread_sum},
+    carries::propagate_carries,
+    digits::{digit_bits, digits, spread, spread_sum},
     simd::Registers,
-    tree::FftPlan,
+    tree::{FftPlan, NodeRows, OtherFactor},
 };
 use crate::{
     control::Control,
@@ -18,6 +19,8 @@ use crate::{
 /// The transform sizes up to 256 blocks. A size in between would take more steps, and so be no faster than
 /// the next.
 const SMALL_SIZES: [usize; 9] = [8, 16, 32, 48, 64, 80, 128, 192, 256];
+/// The larger sizes, in 32nds of a power of two. Their prime factors are the radices.
+const SIZE_STEPS: [usize; 9] = [18, 20, 21, 24, 25, 27, 28, 30, 32];
 /// From this transform size on, two products are computed in parallel.
 const PARALLEL_BLOCKS: usize = 512;
 /// From this transform size on, two products are computed sequentially.
@@ -42,8 +45,7 @@ pub(super) fn product(fft: Fft, a: &[u64], b: Option<&[u64]>) -> Option<Integer>
     let words = a.len() + b.unwrap_or(a).len();
     let bits = digit_bits(words, b.is_none());
     let blocks = blocks_for_product([a.len(), b.unwrap_or(a).len()], bits);
-    let data = convolve(fft, a, b, bits, blocks);
-    Some(propagate_carries(fft.registers, data.as_slice(), bits, words)?.0)
+    Some(Convolution { fft, bits, blocks }.of(a, b, words)?.0)
 }
 
 /// Computes `a b`, or `a^2` if `b` is `None`, modulo `2^N + 1` for some `N >= least`, and also returns N.
@@ -63,41 +65,78 @@ pub(super) fn product_modulo(
     }
     // The convolution is negacyclic, so it yields the product modulo `2^length + 1`.
     let length = 2 * WIDTH * blocks * bits as usize;
-    let data = convolve(fft, a, b, bits, blocks);
-    let (number, overflow) = propagate_carries(fft.registers, data.as_slice(), bits, length / 64)?;
+    let (number, overflow) = Convolution { fft, bits, blocks }.of(a, b, length / 64)?;
     Some((number - overflow, length))
 }
 
-/// Returns the coefficients of the product, scaled by the number of blocks.
-fn convolve(fft: Fft, a: &[u64], b: Option<&[u64]>, bits: u32, blocks: usize) -> Buffer {
-    let plan = FftPlan::for_blocks(blocks, fft.thresholds);
-    let root = plan.root(fft.registers);
-    let mut data = Buffer::new(blocks);
-    count_pass(blocks * size_of::<FftBlock>(), size_of_val(a));
-    let source = |first, to: &mut [FftBlock]| spread(fft.registers, a, bits, first, blocks, to);
-    match (b, plan.parts().filter(|_| blocks >= fft.thresholds.parts_blocks)) {
-        (None, _) => root.multiply(data.blocks(), Some(&source), None),
-        (Some(b), None) => {
-            let other = TransformedFactor::new(fft, b, bits, Buffer::new(blocks));
-            root.multiply(data.blocks(), Some(&source), Some(other.buffer.as_slice()));
-        }
-        // Transform `b` part by part, directly from its digits, so that it is never fully in memory.
-        (Some(b), Some(parts)) => {
-            let length = blocks / parts.len();
-            let mut other = Buffer::transient(length);
-            root.split(data.blocks(), Some(&source));
-            for (index, (part, factors)) in data.blocks().chunks_exact_mut(length).zip(parts).enumerate() {
-                let source = |first, to: &mut [FftBlock]| {
-                    spread_sum(fft.registers, b, bits, factors, first, length, to);
-                };
-                count_pass(size_of_val(part), size_of_val(b));
-                root.child(index).transform(other.blocks(), Some(&source));
-                root.child(index).multiply(part, None, Some(other.as_slice()));
-            }
-            root.combine(data.blocks());
-        }
+/// The shape of a transform.
+#[derive(Clone, Copy)]
+struct Convolution {
+    fft: Fft,
+    bits: u32,
+    blocks: usize,
+}
+
+impl Convolution {
+    /// Returns the source of an integer's coefficients, which the caller reads once.
+    fn source(self, words: &[u64]) -> impl Fn(usize, &mut [FftBlock]) + Sync {
+        count_pass(self.blocks * size_of::<FftBlock>(), size_of_val(words));
+        move |first, to| spread(self.fft.registers, words, self.bits, first, self.blocks, to)
     }
-    data
+
+    /// Convolves `a` with `b`, or with itself. Returns the `words` lowest limbs, and the carry out of the last digit.
+    fn of(self, a: &[u64], b: Option<&[u64]>, words: usize) -> Option<(Integer, i64)> {
+        let mut data = Buffer::new(self.blocks);
+        let Some(b) = b else { return self.with(data.blocks(), a, OtherFactor::Same, words) };
+        if self.blocks >= self.fft.thresholds.parts_blocks {
+            return self.in_parts(data.blocks(), a, b, words);
+        }
+        let mut other = Buffer::new(self.blocks);
+        self.with(data.blocks(), a, OtherFactor::Untransformed(other.blocks(), Some(&self.source(b))), words)
+    }
+
+    /// Like [`Self::of`], with any other factor.
+    fn with(
+        self,
+        data: &mut [FftBlock],
+        a: &[u64],
+        other: OtherFactor<'_>,
+        words: usize,
+    ) -> Option<(Integer, i64)> {
+        let Fft { registers, thresholds } = self.fft;
+        let plan = FftPlan::for_blocks(registers, self.blocks, thresholds);
+        let root = plan.root(registers, thresholds);
+        let Some(rows) = NodeRows::of_root(root, self.blocks) else {
+            root.multiply(data, Some(&self.source(a)), other);
+            return propagate_carries(registers, data, self.bits, words);
+        };
+        rows.pass.split(data, Some(&self.source(a)));
+        rows.multiply(data, other);
+        rows.pass.combine_and_carry(data, self.bits, words)
+    }
+
+    /// Like [`Self::of`]. Transforms `b` part by part, directly from its digits, so that it is never fully in memory.
+    fn in_parts(self, data: &mut [FftBlock], a: &[u64], b: &[u64], words: usize) -> Option<(Integer, i64)> {
+        let Fft { registers, thresholds } = self.fft;
+        let plan = FftPlan::for_blocks(registers, self.blocks, thresholds);
+        let root = plan.root(registers, thresholds);
+        let (parts, rows) = plan
+            .parts()
+            .zip(NodeRows::of_root(root, self.blocks))
+            .expect("`parts_blocks` exceeds their thresholds");
+        let length = self.blocks / parts.len();
+        let mut other = Buffer::transient(length);
+        rows.pass.split(data, Some(&self.source(a)));
+        for (index, (part, factors)) in data.chunks_exact_mut(length).zip(parts).enumerate() {
+            count_pass(size_of_val(part), size_of_val(b));
+            let source =
+                |first, to: &mut [FftBlock]| spread_sum(registers, b, self.bits, factors, first, length, to);
+            rows.of_child(root, index)
+                .multiply(part, OtherFactor::Untransformed(other.blocks(), Some(&source)));
+        }
+        drop(other);
+        rows.pass.combine_and_carry(data, self.bits, words)
+    }
 }
 
 /// The transform of a factor that several products share.
@@ -111,11 +150,9 @@ pub struct TransformedFactor {
 impl TransformedFactor {
     fn new(fft: Fft, words: &[u64], bits: u32, mut buffer: Buffer) -> Self {
         let blocks = buffer.blocks().len();
-        count_pass(blocks * size_of::<FftBlock>(), size_of_val(words));
-        let source = |first, to: &mut [FftBlock]| spread(fft.registers, words, bits, first, blocks, to);
-        FftPlan::for_blocks(blocks, fft.thresholds)
-            .root(fft.registers)
-            .transform(buffer.blocks(), Some(&source));
+        let source = Convolution { fft, bits, blocks }.source(words);
+        let plan = FftPlan::for_blocks(fft.registers, blocks, fft.thresholds);
+        plan.root(fft.registers, fft.thresholds).transform(buffer.blocks(), Some(&source));
         Self { fft, words: words.len(), bits, buffer }
     }
 
@@ -145,15 +182,8 @@ impl TransformedFactor {
         let Self { fft, bits, .. } = *self;
         let other = self.buffer.as_slice();
         let blocks = other.len();
-        count_pass(size_of_val(other), size_of_val(factor));
         let mut data = Buffer::new(blocks);
-        let source = |first, to: &mut [FftBlock]| spread(fft.registers, factor, bits, first, blocks, to);
-        FftPlan::for_blocks(blocks, fft.thresholds).root(fft.registers).multiply(
-            data.blocks(),
-            Some(&source),
-            Some(other),
-        );
-        propagate_carries(fft.registers, data.as_slice(), bits, words)
+        Convolution { fft, bits, blocks }.with(data.blocks(), factor, OtherFactor::Transformed(other), words)
     }
 }
 
@@ -212,10 +242,17 @@ fn blocks_for_product(words: [usize; 2], bits: u32) -> usize {
     blocks((digits(words[0], bits) + digits(words[1], bits)).div_ceil(2 * WIDTH))
 }
 
-/// Rounds up to a supported transform size: one of [`SMALL_SIZES`], or 5/8, 6/8, 7/8 or all of a power of two.
+/// Rounds up to a supported transform size.
 fn blocks(least: usize) -> usize {
-    let small = SMALL_SIZES.into_iter().find(|blocks| *blocks >= least);
-    small.unwrap_or_else(|| least.next_multiple_of(least.next_power_of_two() / 8))
+    if let Some(small) = SMALL_SIZES.into_iter().find(|blocks| *blocks >= least) {
+        return small;
+    }
+    let unit = least.next_power_of_two() / SIZE_STEPS[SIZE_STEPS.len() - 1];
+    SIZE_STEPS
+        .into_iter()
+        .map(|steps| steps * unit)
+        .find(|blocks| *blocks >= least)
+        .expect("the last is a power of two")
 }
 
 #[cfg(test)]
@@ -251,9 +288,46 @@ mod tests {
                 let actual = [product(fft, &a, Some(&b)), product(fft, &a, None)];
                 assert!(actual == expected, "{fft:?}, {words} words");
             }
-            words += words / 10 + 1;
+            words += words / 25 + 1;
         }
         assert!((1..=16_384).all(|least| sizes.contains(&blocks(least))));
+    }
+
+    #[test]
+    fn a_flipped_bit_between_two_passes_by_columns_is_rejected_or_changes_the_residue() {
+        const PRIME: u64 = (1 << 61) - 1;
+        let Some(registers) = Registers::found().next() else { return };
+        let fft = Fft { registers, thresholds: &Thresholds::LOW };
+        let a = sample(1_500, 1 << 40);
+        let words = 2 * a.len();
+        let bits = digit_bits(words, true);
+        let blocks = blocks_for_product([a.len(); 2], bits);
+        let plan = FftPlan::for_blocks(registers, blocks, fft.thresholds);
+        let rows = NodeRows::of_root(plan.root(registers, fft.thresholds), blocks).unwrap();
+        let expected = integer(&a).square();
+        let mut caught = 0;
+        for (bit, is_before_rows) in (0..64).flat_map(|bit| [(bit, true), (bit, false)]) {
+            let flip = |data: &mut [FftBlock]| {
+                let number = &mut data[7 * bit % blocks].im[bit % WIDTH];
+                *number = f64::from_bits(number.to_bits() ^ 1 << bit);
+            };
+            let mut data = vec![FftBlock::ZERO; blocks];
+            rows.pass.split(&mut data, Some(&Convolution { fft, bits, blocks }.source(&a)));
+            if is_before_rows {
+                flip(&mut data);
+            }
+            rows.multiply(&mut data, OtherFactor::Same);
+            if !is_before_rows {
+                flip(&mut data);
+            }
+            match rows.pass.combine_and_carry(&data, bits, words) {
+                // Rounding absorbs the lowest bits.
+                Some((square, _)) if square == expected => assert!(bit < 16, "bit {bit}"),
+                Some((square, _)) => assert_ne!(square % PRIME, expected.clone() % PRIME, "bit {bit}"),
+                None => caught += 1,
+            }
+        }
+        assert!(caught > 64, "{caught}");
     }
 
     #[test]
@@ -291,7 +365,10 @@ mod tests {
         const PRIME: u64 = (1 << 61) - 1;
         for (words, radix) in [(2_400_000, 4), (3_000_000, 5), (3_600_000, 3), (4_200_000, 7)] {
             let blocks = blocks_for_product([words; 2], digit_bits(2 * words, false));
-            assert_eq!(FftPlan::for_blocks(blocks, &Thresholds::TUNED).parts().map(<[_]>::len), Some(radix));
+            assert_eq!(
+                FftPlan::for_blocks(Registers::Plain, blocks, &Thresholds::TUNED).parts().map(<[_]>::len),
+                Some(radix)
+            );
             let a = sample(words, 1 << 40);
             let b = sample(words, 1 << 41);
             let expected = (integer(&a) % PRIME) * (integer(&b) % PRIME) % PRIME;

@@ -17,19 +17,19 @@ pub(super) trait DigitWriter {
     const ROUNDING: f64;
 
     fn new() -> Self;
-    /// Writes the next sixteen digits to the beginning of `bytes`. May overwrite the bytes after them.
-    fn write(&mut self, rounded: [&[f64; 8]; 2], bytes: &mut [MaybeUninit<u8>]);
+    /// Writes the next 32 digits to the beginning of `bytes`. May overwrite the bytes after them.
+    fn write(&mut self, rounded: [&[f64; 8]; 4], bytes: &mut [MaybeUninit<u8>]);
     /// The carry out of the last digit.
     fn carry(&self) -> i64;
 }
 
 /// Takes one digit of `BITS` bits at a time.
 pub(super) struct ScalarWriter<const BITS: u32> {
-    biased_carry: u64,
+    pub(super) biased_carry: u64,
 }
 
 impl<const BITS: u32> ScalarWriter<BITS> {
-    const BIAS: u64 = ROUNDING_BITS / ((1 << BITS) - 1);
+    pub(super) const BIAS: u64 = ROUNDING_BITS / ((1 << BITS) - 1);
 
     #[inline(always)]
     fn write_eight(&mut self, rounded: &[f64; 8], bytes: &mut [MaybeUninit<u8>]) {
@@ -62,9 +62,10 @@ impl<const BITS: u32> DigitWriter for ScalarWriter<BITS> {
     }
 
     #[inline(always)]
-    fn write(&mut self, [low, high]: [&[f64; 8]; 2], bytes: &mut [MaybeUninit<u8>]) {
-        self.write_eight(low, bytes);
-        self.write_eight(high, &mut bytes[BITS as usize..]);
+    fn write(&mut self, rounded: [&[f64; 8]; 4], bytes: &mut [MaybeUninit<u8>]) {
+        for (index, rounded) in rounded.into_iter().enumerate() {
+            self.write_eight(rounded, &mut bytes[index * BITS as usize..]);
+        }
     }
 
     #[inline(always)]

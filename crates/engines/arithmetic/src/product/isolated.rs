@@ -5,10 +5,12 @@ use rug::Integer;
 
 use super::{
     block::{FftBlock, WIDTH},
-    digits::{digits, propagate_carries, spread},
+    carries::propagate_carries,
+    digits::{digits, spread},
     simd::Registers,
-    tree::FftPlan,
+    tree::{FftPlan, OtherFactor},
 };
+use crate::thresholds::Thresholds;
 
 const BLOCKS: usize = 256;
 /// Two bits fewer than other products of this size have. The rounding error of random digits is then about a fortieth
@@ -39,11 +41,11 @@ impl IsolatedTransform {
     pub fn product(&mut self, a: &[u64], b: &[u64]) -> Option<Integer> {
         assert!(digits(a.len().max(b.len()), DIGIT_BITS) <= WIDTH * BLOCKS);
         let registers = self.registers;
-        let root = self.plan.root(registers);
+        let root = self.plan.root(registers, &Thresholds::TUNED);
         spread(registers, a, DIGIT_BITS, 0, BLOCKS, &mut self.data);
         spread(registers, b, DIGIT_BITS, 0, BLOCKS, &mut self.other);
         root.transform(&mut self.other, None);
-        root.multiply(&mut self.data, None, Some(&self.other));
+        root.multiply(&mut self.data, None, OtherFactor::Transformed(&self.other));
         Some(propagate_carries(registers, &self.data, DIGIT_BITS, a.len() + b.len())?.0)
     }
 }

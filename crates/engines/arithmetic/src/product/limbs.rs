@@ -48,6 +48,15 @@ pub fn keep_bits(number: &mut Integer, count: u64) {
     unsafe { gmp::mpz_tdiv_r_2exp(raw, raw, gmp_count(count)) };
 }
 
+/// Multiplies little-endian limbs by a word in place, and returns the limb that is carried out.
+#[inline]
+pub fn multiply_by_word(limbs: &mut [u64], word: u64) -> u64 {
+    let Ok(length @ 1..) = gmp::size_t::try_from(limbs.len()) else { return 0 };
+    let first = limbs.as_mut_ptr();
+    // SAFETY: the slice has `length` limbs, at least one, and GMP allows the operation in place.
+    unsafe { gmp::mpn_mul_1(first, first, length, word) }
+}
+
 /// Borrows little-endian limbs as an integer.
 #[inline]
 pub fn view(limbs: &[u64]) -> BorrowInteger<'_> {

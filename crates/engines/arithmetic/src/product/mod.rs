@@ -2,7 +2,7 @@
 //! ARM). From a few hundred limbs on, it is three to five times as fast as GMP.
 //!
 //! An integer is treated as a polynomial with small digits as coefficients (`digits.rs`). Polynomials are
-//! multiplied through their remainders modulo many short polynomials (`tree.rs`, `butterflies.rs`), in SIMD
+//! multiplied through their remainders modulo many short polynomials (`tree.rs`, `columns.rs`, `butterflies.rs`), in SIMD
 //! vectors of complex doubles (`lanes.rs`, `block.rs`). The resulting coefficients are integers up to rounding
 //! error, and the digit size leaves enough headroom to keep that error far below 1/2. Division uses a Newton
 //! reciprocal and corrects the quotient by its remainder (`quotient.rs`), unless it is known to be exact
@@ -15,6 +15,8 @@
 mod block;
 mod buffer;
 mod butterflies;
+mod carries;
+mod columns;
 mod convolution;
 mod digit_writer;
 mod digits;
@@ -26,6 +28,7 @@ mod offload;
 mod quotient;
 mod root;
 mod simd;
+mod step;
 mod tree;
 mod twiddles;
 
@@ -47,26 +50,23 @@ pub use self::{simd::avoid_avx512, tree::drop_tables};
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
 /// a measurement.
-const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 120 } else { 400 };
+const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 64 } else { 400 };
 /// The same threshold for squaring.
-const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 170 } else { 500 };
+const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 100 } else { 500 };
 /// The same threshold if two products share a factor.
 const SHARED_WORDS_MIN: usize = FACTOR_WORDS_MIN * 3 / 4;
 /// The same threshold if one factor is transformed already.
 const TRANSFORMED_WORDS_MIN: usize = FACTOR_WORDS_MIN / 2;
-/// The same threshold for a square with its reduction, against a step of GMP's modular power.
+/// The same threshold for a square with its reduction, against a step of GMP's modular power. With AVX-512, it is half
+/// as high.
 const REDUCTION_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 150 } else { 400 };
 /// A long number is multiplied by a factor of at most this many limbs in one linear pass.
 const LINEAR_FACTOR_WORDS_MAX: usize = 4;
 
-/// Returns whether `words` limbs reach one of the FFT's thresholds. With AVX-512, half as many do.
-fn reaches(words: usize, words_min: usize) -> bool {
-    words >= words_min || (2 * words >= words_min && Registers::chosen().is_some_and(Registers::is_wide))
-}
-
 /// Returns whether transforms reduce modulo a number of `words` limbs faster than GMP does.
 pub(crate) fn reductions_pay(words: usize) -> bool {
-    is_available() && reaches(words, REDUCTION_WORDS_MIN)
+    Registers::chosen()
+        .is_some_and(|registers| words >= REDUCTION_WORDS_MIN / if registers.is_wide() { 2 } else { 1 })
 }
 
 /// Selects the backend of products and linear passes.
@@ -130,7 +130,7 @@ pub fn product(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> Integer {
             };
             sum(&short.as_limbs().iter().zip(0..).map(row).collect::<Vec<_>>(), backend)
         }
-        MulBackend::Fast(control) if reaches(words.len().min(others.len()), FACTOR_WORDS_MIN) => {
+        MulBackend::Fast(control) if words.len().min(others.len()) >= FACTOR_WORDS_MIN => {
             match try_fast_product(control, words, Some(others)) {
                 Some(magnitude) if (*a < 0) == (*b < 0) => magnitude,
                 Some(magnitude) => -magnitude,
@@ -149,7 +149,7 @@ pub fn product(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> Integer {
 pub fn products(control: &Control, common: &Integer, factors: [&Integer; 2]) -> Option<[Integer; 2]> {
     let words = common.as_limbs();
     let others = factors.map(Integer::as_limbs);
-    if !reaches(words.len().min(others[0].len()).min(others[1].len()), SHARED_WORDS_MIN) {
+    if words.len().min(others[0].len()).min(others[1].len()) < SHARED_WORDS_MIN {
         return None;
     }
     let by_fft = || {
@@ -168,7 +168,7 @@ pub fn products(control: &Control, common: &Integer, factors: [&Integer; 2]) -> 
 /// these products would not use the transform.
 pub fn transformed(control: &Control, common: &Integer, words_max: usize) -> Option<TransformedFactor> {
     let words = common.as_limbs();
-    if !reaches(words.len().min(words_max), TRANSFORMED_WORDS_MIN)
+    if words.len().min(words_max) < TRANSFORMED_WORDS_MIN
         || offload::is_wanted(control, words.len(), words_max)
     {
         return None;
@@ -195,7 +195,7 @@ pub fn product_with_transformed(
 pub fn square(a: &Integer, backend: MulBackend<'_>) -> Integer {
     let words = a.as_limbs();
     let magnitude = match backend {
-        MulBackend::Fast(control) if reaches(words.len(), SQUARE_WORDS_MIN) => {
+        MulBackend::Fast(control) if words.len() >= SQUARE_WORDS_MIN => {
             try_fast_product(control, words, None)
         }
         _ => None,
@@ -264,7 +264,7 @@ fn wraparound_product(
 ) -> Option<(Integer, u64)> {
     let words = a.as_limbs();
     let others = b.map(Integer::as_limbs);
-    if !reaches(words.len().min(others.unwrap_or(words).len()), SQUARE_WORDS_MIN) {
+    if words.len().min(others.unwrap_or(words).len()) < SQUARE_WORDS_MIN {
         return None;
     }
     let (product, length) =

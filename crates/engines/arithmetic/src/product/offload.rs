@@ -1,19 +1,26 @@
 //! Sends single products of the CPU's numbers to the computation's card, and checks each result modulo a prime before it
 //! is used. This serves numbers that do not [live on the card](crate::card).
 
+mod cutting;
+
 use rug::Integer;
 
+use self::cutting::ProductCuts;
 use super::limbs::view;
 use crate::{
-    card::{CardError, LongBatch, SumOfProducts},
+    card::{CardError, CardProgress, CardWorkspace, LongBatch, SumOfProducts},
     control::Control,
     residues::{WordReducer, random_primes},
 };
 
 /// Returns whether the card would take a product of factors with so many limbs.
 pub(super) fn is_wanted(control: &Control, words: usize, others: usize) -> bool {
-    words.min(others) >= control.thresholds().offload_words
-        && control.card().is_some_and(|card| !card.workspace.refuses(card_words(words + others)))
+    let words_min = control.thresholds().offload_words;
+    let Some(card) = control.card().filter(|_| words.min(others) >= words_min) else { return false };
+    let workspace = &card.workspace;
+    !workspace.refuses(card_words(words + others))
+        || (!workspace.has_stopped()
+            && ProductCuts::new(workspace.room(), words.min(others), words_min).is_some())
 }
 
 /// The card's words for two factors with so many limbs, and their signs.
@@ -33,31 +40,49 @@ pub(super) fn products<const COUNT: usize>(
         return None;
     }
     let words = card_words(common.len() + others.iter().map(|other| other.len()).max()?);
-    if u64::from(card.workspace.reserve(words).product_words) < words {
-        return None;
-    }
+    let fits = u64::from(card.workspace.reserve(words).product_words) >= words;
     let reducer = WordReducer::new(random_primes(&card.seed, 1)[0]);
     let form = |limbs: &[u64]| reducer.form_in_chunks(limbs, control.thresholds().chunk_words);
+    let goes_on = |_| control.check().is_ok();
     control.on_card(|workspace| {
-        let upload = |limbs| LongBatch::of(workspace, &[&view(limbs)]);
-        let shared = upload(common)?;
-        let own = factors.iter().map(|factor| factor.map_or_else(|| Ok(shared.clone()), upload));
-        let own = own.collect::<Result<Vec<_>, _>>()?;
-        let pairs: [_; COUNT] = std::array::from_fn(|index| [[&shared, &own[index]]]);
-        let wanted = pairs
-            .each_ref()
-            .map(|pairs| SumOfProducts { pairs, words: shared.words() + pairs[0][1].words() });
-        let mut products = [const { Integer::new() }; COUNT];
-        for ((product, batch), other) in
-            products.iter_mut().zip(LongBatch::sums_of_products(wanted)?).zip(others)
-        {
-            *product = batch.read(&|_| control.check().is_ok())?.remove(0);
-            if *product < 0
-                || form(product.as_limbs()) != reducer.modulus().product(form(common), form(other))
-            {
-                return Err(CardError::Wrong);
+        let products = if fits {
+            whole_products(workspace, common, factors, &goes_on)?
+        } else {
+            let mut products = [const { Integer::new() }; COUNT];
+            for (product, other) in products.iter_mut().zip(others) {
+                *product = cutting::product(control, workspace, [common, other], &goes_on)?;
             }
-        }
-        Ok(products)
+            products
+        };
+        let common_form = form(common);
+        let is_right = |(product, other): (&Integer, &[u64])| {
+            *product >= 0 && form(product.as_limbs()) == reducer.modulus().product(common_form, form(other))
+        };
+        if products.iter().zip(others).all(is_right) { Ok(products) } else { Err(CardError::Wrong) }
     })
+}
+
+/// Like [`products`] without the check, for products that fit the card.
+fn whole_products<const COUNT: usize>(
+    workspace: &CardWorkspace,
+    common: &[u64],
+    factors: [Option<&[u64]>; COUNT],
+    progress: CardProgress<'_>,
+) -> Result<[Integer; COUNT], CardError> {
+    let shared = upload(workspace, common)?;
+    let own =
+        factors.iter().map(|factor| factor.map_or_else(|| Ok(shared.clone()), |own| upload(workspace, own)));
+    let own = own.collect::<Result<Vec<_>, _>>()?;
+    let pairs: [_; COUNT] = std::array::from_fn(|index| [[&shared, &own[index]]]);
+    let wanted =
+        pairs.each_ref().map(|pairs| SumOfProducts { pairs, words: shared.words() + pairs[0][1].words() });
+    let mut products = [const { Integer::new() }; COUNT];
+    for (product, batch) in products.iter_mut().zip(LongBatch::sums_of_products(wanted)?) {
+        *product = batch.read(progress)?.remove(0);
+    }
+    Ok(products)
+}
+
+fn upload(workspace: &CardWorkspace, limbs: &[u64]) -> Result<LongBatch, CardError> {
+    LongBatch::of(workspace, &[&view(limbs)])
 }

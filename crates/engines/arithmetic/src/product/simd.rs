@@ -2,6 +2,8 @@
 //! supports.
 
 #[cfg(target_arch = "x86_64")]
+mod avx2_writer;
+#[cfg(target_arch = "x86_64")]
 mod avx512_writer;
 #[cfg(any(test, not(target_arch = "x86_64")))]
 mod plain;

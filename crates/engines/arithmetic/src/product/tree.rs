@@ -7,12 +7,12 @@
 //! transform begins with steps of radix 2, 3, 5 or 7.
 //!
 //! A product walks the tree once, depth first. It splits a node, multiplies the children and recombines them,
-//! so a subtree that fits in a cache is read into it only once.
+//! so a subtree that fits in a cache is read into it only once. A node that exceeds the cache is split by several
+//! levels at once (`columns.rs`).
 
 #![expect(clippy::inline_always, reason = "see `lanes.rs`")]
 
 use std::{
-    array,
     collections::BTreeMap,
     hint::black_box,
     sync::{Arc, PoisonError, RwLock},
@@ -20,19 +20,21 @@ use std::{
 
 use super::{
     block::{ComplexVector, FftBlock, Twiddle, WIDTH},
-    butterflies::{Butterflies, Butterfly, OddRadixTwiddles, Radix2Twiddle, Radix4Twiddles},
+    butterflies::{Butterflies, Radix2Twiddle, Radix4Twiddles},
+    columns::ColumnPass,
     simd::{Lanes, Registers, SimdRoutine},
+    step::{CoefficientSource, FftStep, InPlace, PARALLEL_BLOCKS},
     twiddles::{self, RADIX4_TURNS, UnitAngle},
 };
 use crate::{
-    parallel::{count_pass, count_pass_in_parts, for_each_chunk, join},
+    parallel::{count_pass, count_pass_in_parts, for_each_chunk, join_if, map_if},
     thresholds::Thresholds,
 };
 
+/// A pass by columns within a transform copies its strips, which pays only for nodes that are so many times as long.
+const COPYING_FACTOR: usize = 4;
 /// Nodes of up to this many blocks fit in the L1 cache.
 const L1_BLOCKS: usize = 64;
-/// Nodes with fewer blocks are processed on one thread.
-const PARALLEL_BLOCKS: usize = 4_096;
 
 /// The plan for transforms of one size.
 pub(super) enum FftPlan {
@@ -43,16 +45,6 @@ pub(super) enum FftPlan {
     Derived { angle: UnitAngle, derived_blocks: usize },
     /// One step, followed by the plans of the children. `powers` has the powers of each child's u.
     MixedRadix { step: Box<FftStep>, powers: Vec<Vec<Twiddle>>, children: Vec<FftPlan> },
-}
-
-/// The butterflies that split one node.
-#[derive(Clone, Copy)]
-pub(super) enum FftStep {
-    Two(Radix2Twiddle),
-    Three(OddRadixTwiddles<3>),
-    Four(Radix4Twiddles),
-    Five(OddRadixTwiddles<5>),
-    Seven(OddRadixTwiddles<7>),
 }
 
 /// Cached plans, by number of blocks and [`Thresholds::table_blocks`].
@@ -66,7 +58,7 @@ pub fn drop_tables() {
 
 impl FftPlan {
     /// Returns the plan for polynomials of `blocks` blocks modulo `x^length - i`.
-    pub(super) fn for_blocks(blocks: usize, thresholds: &Thresholds) -> Arc<Self> {
+    pub(super) fn for_blocks(registers: Registers, blocks: usize, thresholds: &Thresholds) -> Arc<Self> {
         let key = [blocks, thresholds.table_blocks];
         if let Some(plan) = PLANS.read().unwrap_or_else(PoisonError::into_inner).get(&key) {
             return Arc::clone(plan);
@@ -74,9 +66,16 @@ impl FftPlan {
         let root = UnitAngle::QUARTER;
         let derived_blocks = (blocks > thresholds.table_blocks).then_some(thresholds.table_blocks / 4);
         let plan = if derived_blocks.is_some() && blocks.is_power_of_two() {
-            Self::mixed_radix(root, FftStep::Four(root.radix4()), &RADIX4_TURNS, blocks, derived_blocks)
+            Self::mixed_radix(
+                registers,
+                root,
+                FftStep::Four(root.radix4()),
+                &RADIX4_TURNS,
+                blocks,
+                derived_blocks,
+            )
         } else {
-            Self::new(root, blocks, derived_blocks)
+            Self::new(registers, root, blocks, derived_blocks)
         };
         let plan = Arc::new(plan);
         PLANS.write().unwrap_or_else(PoisonError::into_inner).insert(key, Arc::clone(&plan));
@@ -90,7 +89,7 @@ impl FftPlan {
     }
 
     /// Builds the plan for polynomials modulo `x^length - v`, where `angle` is the angle of v.
-    fn new(angle: UnitAngle, blocks: usize, derived_blocks: Option<usize>) -> Self {
+    fn new(registers: Registers, angle: UnitAngle, blocks: usize, derived_blocks: Option<usize>) -> Self {
         let (step, radix) = match blocks {
             _ if blocks.is_multiple_of(7) => (FftStep::Seven(angle.odd_radix()), 7),
             _ if blocks.is_multiple_of(5) => (FftStep::Five(angle.odd_radix()), 5),
@@ -99,15 +98,16 @@ impl FftPlan {
             _ => {
                 return match derived_blocks {
                     Some(derived_blocks) => Self::Derived { angle, derived_blocks },
-                    None => Self::Radix4(twiddles::cached(angle, blocks)),
+                    None => Self::Radix4(twiddles::cached(registers, angle, blocks)),
                 };
             }
         };
-        Self::mixed_radix(angle, step, &[0, 1, 2, 3, 4, 5, 6][..radix], blocks, derived_blocks)
+        Self::mixed_radix(registers, angle, step, &[0, 1, 2, 3, 4, 5, 6][..radix], blocks, derived_blocks)
     }
 
     /// `turns` has, for each child, the full turns that are added to `angle` before it is divided.
     fn mixed_radix(
+        registers: Registers,
         angle: UnitAngle,
         step: FftStep,
         turns: &[u64],
@@ -117,12 +117,13 @@ impl FftPlan {
         let radix = turns.len() as u64;
         let angles = turns.iter().map(|turns| angle.divided(*turns, radix));
         let powers = angles.clone().map(|angle| (0..radix).map(|power| angle.times(power).root()).collect());
-        let children = angles.map(|angle| Self::new(angle, blocks / turns.len(), derived_blocks)).collect();
+        let child = |angle| Self::new(registers, angle, blocks / turns.len(), derived_blocks);
+        let children = map_if(blocks >= PARALLEL_BLOCKS, angles.collect(), &child);
         Self::MixedRadix { step: Box::new(step), powers: powers.collect(), children }
     }
 
-    pub(super) fn root(&self, registers: Registers) -> FftNode<'_> {
-        FftNode { registers, plan: self, index: 0 }
+    pub(super) fn root(&self, registers: Registers, thresholds: &'static Thresholds) -> FftNode<'_> {
+        FftNode { registers, thresholds, plan: self, index: 0 }
     }
 
     /// Returns, for each child of the root, the weights of the input segments that sum to it. Every plan that is too
@@ -135,22 +136,98 @@ impl FftPlan {
     }
 }
 
-/// Writes a polynomial's coefficients into the blocks, beginning with the block that has the given index.
-/// The first step of a transform calls it for each range just before it reads that range, which then is in
-/// the cache.
-pub(super) type CoefficientSource<'s> = &'s (dyn Fn(usize, &mut [FftBlock]) + Sync);
+/// The factor by which a polynomial is multiplied.
+pub(super) enum OtherFactor<'o> {
+    /// The polynomial itself.
+    Same,
+    Transformed(&'o [FftBlock]),
+    /// It is transformed in these blocks, beside the first factor. Without a source, they hold its coefficients.
+    Untransformed(&'o mut [FftBlock], Option<CoefficientSource<'o>>),
+}
+
+impl OtherFactor<'_> {
+    /// Returns the factors for the first `blocks` blocks of a node that is split, and for the others.
+    fn split_at(self, blocks: usize) -> [Self; 2] {
+        match self {
+            Self::Same => [Self::Same, Self::Same],
+            Self::Transformed(all) => <[_; 2]>::from(all.split_at(blocks)).map(Self::Transformed),
+            Self::Untransformed(all, _) => {
+                <[_; 2]>::from(all.split_at_mut(blocks)).map(|part| Self::Untransformed(part, None))
+            }
+        }
+    }
+
+    /// How often a product reads or writes each block of this factor.
+    fn accesses(&self) -> usize {
+        match self {
+            Self::Same => 0,
+            Self::Transformed(_) => 1,
+            Self::Untransformed(..) => 2,
+        }
+    }
+}
+
+/// Multiplies each part of `part_blocks` blocks by the same part of `other`. `node_of` returns the node of a part.
+fn multiply_parts<'p>(
+    data: &mut [FftBlock],
+    other: OtherFactor<'_>,
+    part_blocks: usize,
+    node_of: &(dyn Fn(usize) -> FftNode<'p> + Sync),
+) {
+    let bytes = size_of_val(data);
+    count_pass_in_parts(bytes, part_blocks * size_of::<FftBlock>(), (2 + other.accesses()) * bytes);
+    multiply_parts_from(0, data, other, part_blocks, node_of);
+}
+
+fn multiply_parts_from<'p>(
+    first: usize,
+    data: &mut [FftBlock],
+    other: OtherFactor<'_>,
+    part_blocks: usize,
+    node_of: &(dyn Fn(usize) -> FftNode<'p> + Sync),
+) {
+    if data.len() == part_blocks {
+        return node_of(first).multiply(data, None, other);
+    }
+    let is_parallel = data.len() >= PARALLEL_BLOCKS;
+    let half = data.len() / part_blocks / 2;
+    let (low, high) = data.split_at_mut(half * part_blocks);
+    let [other_low, other_high] = other.split_at(half * part_blocks);
+    join_if(
+        is_parallel,
+        || multiply_parts_from(first, low, other_low, part_blocks, node_of),
+        || multiply_parts_from(first + half, high, other_high, part_blocks, node_of),
+    );
+}
+
+/// Transforms each part of `part_blocks` blocks. `node_of` returns the node of a part.
+fn transform_parts<'p>(
+    data: &mut [FftBlock],
+    part_blocks: usize,
+    node_of: &(dyn Fn(usize) -> FftNode<'p> + Sync),
+) {
+    let bytes = size_of_val(data);
+    count_pass_in_parts(bytes, part_blocks * size_of::<FftBlock>(), 2 * bytes);
+    let transform = |index, part: &mut [FftBlock]| node_of(index).transform(part, None);
+    if data.len() >= PARALLEL_BLOCKS {
+        for_each_chunk(data, part_blocks, &transform);
+    } else {
+        data.chunks_exact_mut(part_blocks).enumerate().for_each(|(index, part)| transform(index, part));
+    }
+}
 
 /// A node of a plan's tree.
 #[derive(Clone, Copy)]
 pub(super) struct FftNode<'p> {
     registers: Registers,
+    thresholds: &'static Thresholds,
     plan: &'p FftPlan,
     /// The position among the radix-4 steps.
     index: usize,
 }
 
 impl<'p> FftNode<'p> {
-    pub(super) fn child(self, child: usize) -> Self {
+    fn child(self, child: usize) -> Self {
         match self.plan {
             FftPlan::Radix4(_) | FftPlan::Derived { .. } => {
                 Self { index: 4 * self.index + 1 + child, ..self }
@@ -159,41 +236,73 @@ impl<'p> FftNode<'p> {
         }
     }
 
+    fn step(self) -> FftStep {
+        match self.plan {
+            FftPlan::Radix4(roots) => FftStep::Four(roots[self.index]),
+            FftPlan::Derived { angle, .. } => FftStep::Four(angle.of_node(self.index).radix4()),
+            FftPlan::MixedRadix { step, .. } => **step,
+        }
+    }
+
+    fn radix(self) -> usize {
+        match self.plan {
+            FftPlan::Radix4(_) | FftPlan::Derived { .. } => 4,
+            FftPlan::MixedRadix { children, .. } => children.len(),
+        }
+    }
+
     /// The forward transform, from coefficients to remainders. Without a `source`, `data` holds the
     /// coefficients.
     pub(super) fn transform(self, data: &mut [FftBlock], source: Option<CoefficientSource<'_>>) {
         if let Some(plan) = self.with_table(data.len()) {
-            return plan.root(self.registers).transform(data, source);
+            return plan.root(self.registers, self.thresholds).transform(data, source);
         }
         if let Some(subtree) = self.subtree(data, source) {
             return self.registers.run(SubtreeTransform(subtree));
         }
-        self.split(data, source);
-        self.count_children(data, 2);
-        self.for_each_child(data, &|child, data| self.child(child).transform(data, None));
+        let rows_of = if source.is_some() { NodeRows::of_root } else { NodeRows::of_inner };
+        if let Some(rows) = rows_of(self, data.len()) {
+            rows.pass.split(data, source);
+            return transform_parts(data, rows.pass.row_blocks, &|row| rows.nodes[row]);
+        }
+        self.apply::<false>(&self.step(), data, source);
+        transform_parts(data, data.len() / self.radix(), &|child| self.child(child));
     }
 
-    /// Multiplies a polynomial by the transformed polynomial `other`, or by itself. Leaves the coefficients of
-    /// the product in `data`, scaled by the number of blocks.
+    /// Multiplies a polynomial by `other`. Leaves the coefficients of the product in `data`, scaled by the number of
+    /// blocks.
     pub(super) fn multiply(
         self,
         data: &mut [FftBlock],
         source: Option<CoefficientSource<'_>>,
-        other: Option<&[FftBlock]>,
+        mut other: OtherFactor<'_>,
     ) {
         if let Some(plan) = self.with_table(data.len()) {
-            return plan.root(self.registers).multiply(data, source, other);
+            return plan.root(self.registers, self.thresholds).multiply(data, source, other);
         }
         if let Some(subtree) = self.subtree(data, source) {
+            let other = match other {
+                OtherFactor::Same => None,
+                OtherFactor::Transformed(other) => Some(other),
+                OtherFactor::Untransformed(other, source) => {
+                    self.transform(other, source);
+                    Some(&*other)
+                }
+            };
             return self.registers.run(SubtreeProduct { subtree, other });
         }
-        self.split(data, source);
-        self.count_children(data, if other.is_some() { 3 } else { 2 });
-        self.for_each_child(data, &|child, data| {
-            let other = other.map(|other| &other[child * data.len()..][..data.len()]);
-            self.child(child).multiply(data, None, other);
-        });
-        self.combine(data);
+        if let Some(rows) = NodeRows::of_inner(self, data.len()) {
+            rows.pass.split(data, source);
+            rows.multiply(data, other);
+            return rows.pass.combine(data);
+        }
+        let step = self.step();
+        self.apply::<false>(&step, data, source);
+        if let OtherFactor::Untransformed(other, source) = &mut other {
+            self.apply::<false>(&step, other, *source);
+        }
+        multiply_parts(data, other, data.len() / self.radix(), &|child| self.child(child));
+        self.apply::<true>(&step, data, None);
     }
 
     /// If this node of `blocks` blocks is due to derive its twiddle factors, returns its plan with them.
@@ -206,70 +315,16 @@ impl<'p> FftNode<'p> {
         }
     }
 
-    /// Splits the node into its children.
-    pub(super) fn split(self, data: &mut [FftBlock], source: Option<CoefficientSource<'_>>) {
-        self.step::<false>(data, source);
-    }
-
-    /// Recombines the children, and scales by their number.
-    pub(super) fn combine(self, data: &mut [FftBlock]) {
-        self.step::<true>(data, None);
-    }
-
-    fn step<const IS_INVERSE: bool>(self, data: &mut [FftBlock], source: Option<CoefficientSource<'_>>) {
-        match self.plan {
-            FftPlan::Radix4(roots) => self.apply::<_, 4, IS_INVERSE>(roots[self.index], data, source),
-            FftPlan::Derived { angle, .. } => {
-                self.apply::<_, 4, IS_INVERSE>(angle.of_node(self.index).radix4(), data, source);
-            }
-            FftPlan::MixedRadix { step, .. } => match **step {
-                FftStep::Two(butterfly) => self.apply::<_, 2, IS_INVERSE>(butterfly, data, source),
-                FftStep::Three(butterfly) => self.apply::<_, 3, IS_INVERSE>(butterfly, data, source),
-                FftStep::Four(butterfly) => self.apply::<_, 4, IS_INVERSE>(butterfly, data, source),
-                FftStep::Five(butterfly) => self.apply::<_, 5, IS_INVERSE>(butterfly, data, source),
-                FftStep::Seven(butterfly) => self.apply::<_, 7, IS_INVERSE>(butterfly, data, source),
-            },
-        }
-    }
-
-    fn apply<B: Butterfly<RADIX>, const RADIX: usize, const IS_INVERSE: bool>(
+    /// Applies this node's step in place.
+    fn apply<const IS_INVERSE: bool>(
         self,
-        butterfly: B,
+        step: &FftStep,
         data: &mut [FftBlock],
         source: Option<CoefficientSource<'_>>,
     ) {
-        let length = data.len() / RADIX;
-        count_pass(size_of_val(data), size_of_val(data) * if source.is_some() { 1 } else { 2 });
-        let mut parts = data.chunks_exact_mut(length);
-        let parts = array::from_fn(|_| parts.next().unwrap_or_default());
-        for_each_range(parts, 0, &|mut parts: [&mut [FftBlock]; RADIX], first| {
-            if let Some(source) = source {
-                for (index, part) in parts.iter_mut().enumerate() {
-                    source(index * length + first, part);
-                }
-            }
-            self.registers.run(Butterflies::<B, RADIX, IS_INVERSE> { parts, butterfly });
-        });
-    }
-
-    /// Counts the traffic of the work on the children, which reads and writes `times` as many bytes as the node has.
-    fn count_children(self, data: &[FftBlock], times: usize) {
-        let radix = if let FftPlan::MixedRadix { children, .. } = self.plan { children.len() } else { 4 };
         let bytes = size_of_val(data);
-        count_pass_in_parts(bytes, bytes / radix, times * bytes);
-    }
-
-    /// Applies `visit` to the number and the blocks of each child, in parallel if the data is large.
-    fn for_each_child(self, data: &mut [FftBlock], visit: &(dyn Fn(usize, &mut [FftBlock]) + Sync)) {
-        let length = match self.plan {
-            FftPlan::Radix4(_) | FftPlan::Derived { .. } => data.len() / 4,
-            FftPlan::MixedRadix { children, .. } => data.len() / children.len(),
-        };
-        if data.len() >= PARALLEL_BLOCKS {
-            for_each_chunk(data, length, visit);
-        } else {
-            data.chunks_exact_mut(length).enumerate().for_each(|(child, data)| visit(child, data));
-        }
+        count_pass(bytes, if source.is_some() { bytes } else { 2 * bytes });
+        step.apply::<IS_INVERSE>(self.registers, InPlace { data, source, may_fork: true });
     }
 
     /// If the node is a small radix-4 subtree, fills it from `source` and returns it.
@@ -293,21 +348,48 @@ impl<'p> FftNode<'p> {
     }
 }
 
-/// Applies `visit` to corresponding ranges of several slices and to the index at which the ranges begin, in
-/// parallel if the data is large.
-fn for_each_range<const COUNT: usize>(
-    parts: [&mut [FftBlock]; COUNT],
-    first: usize,
-    visit: &(dyn Fn([&mut [FftBlock]; COUNT], usize) + Sync),
-) {
-    let middle = parts.first().map_or(0, |part| part.len() / 2);
-    if 2 * middle * COUNT < PARALLEL_BLOCKS {
-        return visit(parts, first);
+/// The descendants into which one pass by columns splits a node.
+pub(super) struct NodeRows<'p> {
+    pub(super) pass: ColumnPass,
+    nodes: Vec<FftNode<'p>>,
+}
+
+impl<'p> NodeRows<'p> {
+    /// Returns `None` if a transform of `blocks` blocks is split one level at a time.
+    pub(super) fn of_root(root: FftNode<'p>, blocks: usize) -> Option<Self> {
+        (blocks > root.thresholds.column_blocks).then(|| Self::new(root, blocks, root.thresholds.rows_max))
     }
-    // Taking the lower half off each part leaves its upper half.
-    let mut upper = parts;
-    let lower = upper.each_mut().map(|part| part.split_off_mut(..middle).expect("the parts have one length"));
-    join(|| for_each_range(lower, first, visit), || for_each_range(upper, first + middle, visit));
+
+    /// Like [`Self::of_root`], for a node that holds its coefficients.
+    fn of_inner(node: FftNode<'p>, blocks: usize) -> Option<Self> {
+        let pays = blocks > COPYING_FACTOR * node.thresholds.column_blocks;
+        pays.then(|| Self::new(node, blocks, node.thresholds.rows_max))
+    }
+
+    /// Returns those of these rows of `node` that belong to one child.
+    pub(super) fn of_child(&self, node: FftNode<'p>, child: usize) -> Self {
+        let count = self.nodes.len() / node.radix();
+        Self::new(node.child(child), count * self.pass.row_blocks, count)
+    }
+
+    fn new(node: FftNode<'p>, blocks: usize, rows_max: usize) -> Self {
+        let mut levels = Vec::new();
+        let mut nodes = vec![node];
+        while blocks / nodes.len() > node.thresholds.row_blocks && nodes.len() * nodes[0].radix() <= rows_max
+        {
+            levels.push(nodes.iter().map(|node| node.step()).collect());
+            nodes = nodes.iter().flat_map(|node| (0..node.radix()).map(|child| node.child(child))).collect();
+        }
+        Self { pass: ColumnPass::new(node.registers, levels, blocks, node.thresholds.strip_blocks), nodes }
+    }
+
+    /// Multiplies the rows of `data`, which is split, by those of `other`, which may still have to be split.
+    pub(super) fn multiply(&self, data: &mut [FftBlock], mut other: OtherFactor<'_>) {
+        if let OtherFactor::Untransformed(other, source) = &mut other {
+            self.pass.split(other, source.take());
+        }
+        multiply_parts(data, other, self.pass.row_blocks, &|row| self.nodes[row]);
+    }
 }
 
 /// A radix-4 subtree of 4, 16 or 64 blocks, which is transformed level by level.
@@ -413,23 +495,37 @@ fn block_product<L: Lanes>(a: &FftBlock, b: &FftBlock, value: Twiddle) -> FftBlo
     }
     // Keep the sums in memory, from which a broadcast needs no arithmetic unit.
     let sums = black_box(&sums);
+    let re = convolved([wide[0].re, wide[1].re, wide[2].re, wide[3].re], &a.re);
+    let im = convolved([wide[0].im, wide[1].im, wide[2].im, wide[3].im], &a.im);
+    let both = convolved(wide_sums, sums);
     for part in 0..parts {
-        let mut re = wide[parts + part].re.times(L::all(a.re[0]));
-        let mut im = wide[parts + part].im.times(L::all(a.im[0]));
-        let mut both = wide_sums[parts + part].times(L::all(sums[0]));
-        // Unrolled, so that every index is a compile-time constant.
-        macro_rules! add {
-            ($($up:literal)*) => { $({
-                let (at, from) = ((WIDTH - $up) / L::COUNT + part, (WIDTH - $up) % L::COUNT);
-                let above = if from == 0 { at } else { at + 1 };
-                let shifted = wide[at].across(wide[above], from);
-                re = shifted.re.times_plus(L::all(a.re[$up]), re);
-                im = shifted.im.times_plus(L::all(a.im[$up]), im);
-                both = wide_sums[at].across(wide_sums[above], from).times_plus(L::all(sums[$up]), both);
-            })* };
-        }
-        add!(1 2 3 4 5 6 7);
-        ComplexVector { re: re.minus(im), im: both.minus(re.plus(im)) }.store(&mut product, part * L::COUNT);
+        let coefficients =
+            ComplexVector { re: re[part].minus(im[part]), im: both[part].minus(re[part].plus(im[part])) };
+        coefficients.store(&mut product, part * L::COUNT);
     }
     product
+}
+
+/// Returns the sum over j of `factors[j]` times the eight numbers of `wide` from `8 - j` on, in one or two vectors.
+#[inline(always)]
+fn convolved<L: Lanes>(wide: [L; 4], factors: &[f64; WIDTH]) -> [L; 2] {
+    let parts = WIDTH / L::COUNT;
+    let mut sums = [L::all(0.0); 2];
+    for part in 0..parts {
+        sums[part] = wide[parts + part].times(L::all(factors[0]));
+    }
+    // Unrolled, so that every index is a compile-time constant.
+    macro_rules! add {
+        ($($up:literal)*) => { $(
+            for part in 0..parts {
+                let at = (WIDTH - $up) / L::COUNT + part;
+                let from = (WIDTH - $up) % L::COUNT;
+                let above = if from == 0 { at } else { at + 1 };
+                sums[part] = wide[at].across(wide[above], from).times_plus(L::all(factors[$up]), sums[part]);
+            }
+        )* };
+    }
+    // Shifts that are four apart share a vector, which then needs its register only briefly.
+    add!(4 1 5 2 6 3 7);
+    sums
 }

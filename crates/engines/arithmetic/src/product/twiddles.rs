@@ -27,6 +27,8 @@ use crate::thresholds::DERIVED_BLOCKS_MAX;
 pub(super) const RADIX4_TURNS: [u64; 4] = [0, 2, 1, 3];
 /// Nodes above this depth are computed directly, because their rotations are not small.
 const DERIVED_DEPTH_MIN: u32 = 2;
+/// Shorter cached tables are computed directly, so that short products do not wait for the fixed table.
+const CACHED_DERIVED_BLOCKS_MIN: usize = 1 << 10;
 
 /// An angle, as a rational fraction of a full turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -111,13 +113,14 @@ pub(super) fn drop_cached() {
 }
 
 /// Like [`computed`]. The table is kept, and may be that of a larger subtree.
-pub(super) fn cached(angle: UnitAngle, blocks: usize) -> Arc<[Radix4Twiddles]> {
-    let mut tables = TABLES.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(table) = tables.get(&angle).filter(|table| table.len() >= nodes(blocks)) {
+pub(super) fn cached(registers: Registers, angle: UnitAngle, blocks: usize) -> Arc<[Radix4Twiddles]> {
+    let tables = || TABLES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(table) = tables().get(&angle).filter(|table| table.len() >= nodes(blocks)) {
         return Arc::clone(table);
     }
-    let table = computed(angle, blocks);
-    tables.insert(angle, Arc::clone(&table));
+    let is_derived = (CACHED_DERIVED_BLOCKS_MIN..=DERIVED_BLOCKS_MAX).contains(&blocks);
+    let table = if is_derived { derived(registers, angle, blocks) } else { computed(angle, blocks) };
+    tables().insert(angle, Arc::clone(&table));
     table
 }
 

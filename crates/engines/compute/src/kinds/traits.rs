@@ -115,6 +115,11 @@ pub(crate) trait ComputeKind {
         false
     }
 
+    /// Finds out without computing whether no machine can make the witness of this formula.
+    fn check_witness(&self, _formula: Formula) -> Result<(), EngineError> {
+        Ok(())
+    }
+
     /// The maximum size of a witness, or 0 if the audit needs none.
     fn witness_bytes_max(&self, _formula: Formula) -> u64 {
         0

@@ -44,7 +44,7 @@ use arithmetic::{
     decimal_digits::eight_decimals,
     product::{
         self, Addend, ExactDivisor, MulBackend, Reciprocal, TransformedFactor,
-        limbs::{bits, is_multiple, shift, view},
+        limbs::{bits, is_multiple, multiply_by_word, shift, view},
         low_bits, shifted_down, sum,
     },
     residues::{Modulus, WordReducer, random_primes},
@@ -132,6 +132,8 @@ pub(super) struct ResidueChecks<'c> {
     deferred: Option<MulBackend<'c>>,
     /// Whether long results stay on the computation's card.
     keeps_on_card: bool,
+    /// Whether these checks serve only a step of the computation, whose buffers outlive them.
+    is_nested: bool,
 }
 
 impl<'c> ResidueChecks<'c> {
@@ -141,19 +143,32 @@ impl<'c> ResidueChecks<'c> {
             Some(card) => WordReducer::new(random_primes(&card.seed, 1)[0]),
             None => WordReducer::mersenne(),
         };
-        Self { control, reducer: Arc::new(reducer), deferred: None, keeps_on_card: false }
+        Self { control, reducer: Arc::new(reducer), deferred: None, keeps_on_card: false, is_nested: false }
     }
 
     /// Long results stay on the card, if there is one and it can multiply two values of `value_bits`.
     pub(super) fn for_value(control: &'c Control, value_bits: u64) -> Self {
         let mut checks = Self::new(control);
-        if let Some(card) = control.card() {
-            // The conversion by fractions rounds its digits up to whole blocks.
-            let product_words = 2 * (words_for_bits(value_bits + value_bits / 192) + GUARD_WORDS);
-            let room = card.workspace.reserve(product_words.max(SUBTREE_WORDS_MAX.min(2 * product_words)));
-            checks.keeps_on_card = u64::from(room.product_words) >= product_words;
-        }
+        checks.keeps_on_card = fits_card(control, value_bits);
         checks
+    }
+
+    /// Returns checks that keep the numbers of one step on the card, if it is at work and can multiply two values of
+    /// `value_bits`.
+    pub(super) fn for_step_on_card(&self, value_bits: u64) -> Option<Self> {
+        (self.has_card_for(value_bits) && fits_card(self.control, value_bits)).then(|| Self {
+            control: self.control,
+            reducer: Arc::clone(&self.reducer),
+            deferred: None,
+            keeps_on_card: true,
+            is_nested: true,
+        })
+    }
+
+    /// Returns whether numbers of this length go to a card, whole or in parts.
+    pub(super) fn has_card_for(&self, bits: u64) -> bool {
+        let bits_min = self.control.thresholds().card_bits;
+        bits >= bits_min && self.control.card().is_some_and(|card| !card.workspace.refuses(bits_min / 8))
     }
 
     pub(super) fn keeps_on_card(&self) -> bool {
@@ -267,6 +282,7 @@ impl<'c> ResidueChecks<'c> {
                 reducer: Arc::clone(reducer),
                 deferred: Some(method),
                 keeps_on_card: false,
+                is_nested: true,
             })
         };
         let verify = |mut numbers: [N; COUNT]| {
@@ -730,19 +746,36 @@ impl<'c> ResidueChecks<'c> {
     }
 }
 
+/// Reserves room on the card for a value of `value_bits`, and returns whether it can multiply two of them.
+fn fits_card(control: &Control, value_bits: u64) -> bool {
+    // The conversion by fractions rounds its digits up to whole blocks.
+    let product_words = 2 * (words_for_bits(value_bits + value_bits / 192) + GUARD_WORDS);
+    control.card().is_some_and(|card| {
+        let room = card.workspace.reserve(product_words.max(SUBTREE_WORDS_MAX.min(2 * product_words)));
+        u64::from(room.product_words) >= product_words
+    })
+}
+
 /// Multiplies a fraction, whose point is above its last limb, by ten for each place. Writes the integer part to
 /// `places` and leaves the fractional part.
-#[expect(clippy::cast_possible_truncation, reason = "a product is cut into its words")]
-fn take_decimals(fraction: &mut [u64], places: &mut [u8]) {
+fn take_decimals(mut fraction: &mut [u64], places: &mut [u8]) {
     /// The number of decimals that fit in a word.
     const WORD_DECIMALS: usize = 19;
-    for places in places.chunks_mut(WORD_DECIMALS) {
-        let power = u128::from(10_u64.pow(places.len() as u32));
-        let mut carry = 0;
-        for limb in &mut *fraction {
-            let product = u128::from(*limb) * power + u128::from(carry);
-            (*limb, carry) = (product as u64, (product >> 64) as u64);
+    const POWERS: [u64; WORD_DECIMALS + 1] = {
+        let mut powers = [1; WORD_DECIMALS + 1];
+        let mut count = 1;
+        while count <= WORD_DECIMALS {
+            powers[count] = 10 * powers[count - 1];
+            count += 1;
         }
+        powers
+    };
+    for places in places.chunks_mut(WORD_DECIMALS) {
+        // Each factor of ten clears one more of the lowest bits.
+        if fraction.first() == Some(&0) {
+            fraction = &mut fraction[1..];
+        }
+        let carry = multiply_by_word(fraction, POWERS[places.len()]);
         let [high, middle, low] = [carry / 10_u64.pow(16), carry / 10_u64.pow(8), carry];
         let text = [eight_decimals(high), eight_decimals(middle), eight_decimals(low)];
         let text = text.as_flattened();
@@ -753,7 +786,7 @@ fn take_decimals(fraction: &mut [u64], places: &mut [u8]) {
 impl Drop for ResidueChecks<'_> {
     /// Frees the buffers cached for further products when the computation ends.
     fn drop(&mut self) {
-        if self.deferred.is_some() {
+        if self.is_nested {
             return;
         }
         product::release();

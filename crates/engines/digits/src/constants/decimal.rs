@@ -7,7 +7,7 @@
 //! (`decimal_division.rs`). Both write each block of digits to its place in the text as soon as it is known.
 //!
 //! A card has one method for all formulas. The digits are proven as for the second method, and the card's text must have
-//! the residue of that integer.
+//! the residue of that integer. Of a value that is too long for it, the card takes the blocks of the first method.
 
 use arithmetic::{
     control::{Interrupted, Site},
@@ -371,6 +371,9 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             self.checks.fraction_decimals(&fraction, self.bits[level], places)?;
             return Ok(progress.skipped(1 << level)?);
         }
+        if tracer.is_none() && self.write_on_card(level, &fraction, places)? {
+            return Ok(progress.skipped(1 << level)?);
+        }
         let below = level - 1;
         let BlockHalves { upper, lower, low } = self.split(below, &fraction, tracer.is_some())?;
         drop(fraction);
@@ -385,13 +388,40 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         progress.merged(1 << level)?;
         let (upper_places, lower_places) = places.split_at_mut(places.len() / 2);
         let write_upper = || self.write(below, upper, upper_places, progress, None);
-        if digits < PARALLEL_DIGITS {
+        // A card takes one block at a time.
+        if digits < PARALLEL_DIGITS || self.checks.has_card_for(self.bits[below]) {
             write_upper()?;
             return self.write(below, lower, lower_places, progress, tracer);
         }
         let write_lower = || self.write(below, lower, lower_places, progress, tracer);
         let (upper, lower) = join(write_upper, write_lower);
         upper.and(lower)
+    }
+
+    /// Lets the card write the digits of a block at `level`. Returns `false` if there is no card with room for it, or if that
+    /// has failed.
+    fn write_on_card(
+        &self,
+        level: usize,
+        fraction: &CheckedInt,
+        places: &mut [u8],
+    ) -> Result<bool, Interrupted> {
+        const SITE: Site = Site::RadixConversion;
+        let bits = self.bits[level];
+        let Some(checks) = self.checks.for_step_on_card(bits) else { return Ok(false) };
+        let digits = self.leaf_digits << level;
+        let point = bits - digits;
+        let fraction = checks.to_card(fraction.clone());
+        let scaled =
+            || checks.split(SITE, &checks.product(SITE, &fraction, &checks.power_of_five(digits)?)?, point);
+        let (form, has_small_rest) = match scaled() {
+            Ok((integer, remainder)) => (integer.form(), remainder.bits() < point),
+            // The host still has the block.
+            Err(Interrupted::CardLost) => return Ok(false),
+            Err(interruption) => return Err(interruption),
+        };
+        let goes_on = |_| checks.control().check().is_ok();
+        Ok(checks.decimals_on_card(&fraction, bits, has_small_rest, form, places, &goes_on).is_some())
     }
 
     /// Computes the remainder of a block after its first `digits` digits are extracted.

@@ -1,5 +1,6 @@
-//! Computes Euler's constant by two independent methods. Both need the logarithm of a small integer, and each
-//! evaluates it with different series.
+//! Computes Euler's constant by three formulas. Two of them share the binary splitting of Bessel's series, and run it
+//! with different arguments. All need the logarithm of a small integer, which the first formula evaluates with other series
+//! than the later ones.
 
 use std::time::{Duration, Instant};
 
@@ -36,7 +37,7 @@ const BLOCK_TERMS: u64 = 24;
 /// Guard bits: numbers are truncated to this many bits more than the result has.
 const GUARD_BITS: u64 = 256;
 
-/// The parameter N of both methods, in the form `small * 2^twos`.
+/// The parameter N of a formula, in the form `small * 2^twos`.
 struct Argument {
     small: u32,
     twos: u32,
@@ -131,14 +132,46 @@ fn sweeney_series(bits: u64) -> (Argument, Hypergeometric) {
 /// that is below `1/10` ulp. The term `K / I^2` is below `4 e^(-4N)`, so it needs only half the precision.
 pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let n = Argument::at_least((bits_to_nats(reals.bits) / 8 + 1).max(8), &[8, 9, 10, 12, 14, 15]);
+    let sums = bessel_sums(&n, n.value() * 4_971 / 1_000, reals)?;
+    let ratio = sums_ratio(sums.numerator, sums.denominator, reals)?;
+    let logarithm = n.logarithm(&FOUR_TERMS, reals)?;
+    let correction = correction(&n, &sums.bessel, &sums.divisor, reals)?;
+    let corrected = reals.difference(&ratio, &correction)?;
+    let mut difference = reals.difference(&corrected, &logarithm)?;
+    difference.error = difference.error.saturating_add(1);
+    Ok(difference)
+}
+
+/// Computes Euler's constant by the first algorithm of the same paper of 1980, which has no correction term. With S and I
+/// as in [`by_brent_mcmillan`],
+///
+/// ```text
+/// gamma = S / I - ln N - K0(2 N) / I0(2 N),      0 < K0(2 N) / I0(2 N) < pi e^(-4N)
+/// ```
+///
+/// With `4 N >= (bits + 8) ln 2`, the quotient of Bessel functions is below `1/80` ulp.
+pub(super) fn by_bessel_quotient(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
+    let n = Argument::at_least((bits_to_nats(reals.bits) / 4 + 1).max(16), &[16, 18, 20, 24, 25, 27, 30]);
+    let BesselSums { numerator, denominator, bessel, divisor } =
+        bessel_sums(&n, n.value() * 3_592 / 1_000, reals)?;
+    drop((bessel, divisor));
+    let ratio = sums_ratio(numerator, denominator, reals)?;
+    let logarithm = n.logarithm(&SMALL_TERMS, reals)?;
+    let mut difference = reals.difference(&ratio, &logarithm)?;
+    difference.error = difference.error.saturating_add(1);
+    Ok(difference)
+}
+
+/// Sums S and I. `estimated_terms` must be at least `4 N / 3`, and is raised until the omitted terms are proven to be small.
+fn bessel_sums(n: &Argument, estimated_terms: u64, reals: &Reals<'_, '_>) -> Result<BesselSums, Interrupted> {
     let checks = reals.checks;
-    let control = reals.checks.control();
+    let control = checks.control();
     let precision = reals.bits + GUARD_BITS;
-    let mut terms = n.value() * 4_971 / 1_000 + 64;
-    let BesselSums { numerator, denominator, bessel, divisor } = control.phase("binary splitting", || {
+    let square = n.value() * n.value();
+    let mut terms = estimated_terms + 64;
+    control.phase("binary splitting", || {
         loop {
             let progress = PhaseProgress::tree(control, terms, 10, 700);
-            let square = n.value() * n.value();
             let checkpointer = Checkpointer::new(
                 checks,
                 "Bessel sums",
@@ -147,22 +180,25 @@ pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
             let bessel = BesselTree { square, checks, precision, progress, checkpointer };
             let node = bessel.split(1, terms + 1, false)?;
             if let Some(sums) = bessel.quotient_of(node, terms, reals.bits)? {
-                return Ok::<_, Interrupted>(sums);
+                return Ok(sums);
             }
             terms += terms / 16 + 64;
         }
-    })?;
-    let ratio = control.phase("division and root", || {
-        let one = Integer::from(1);
-        reals.ratio(numerator, &one, denominator, &one)
-    })?;
+    })
+}
+
+/// Computes `S / I` from the numerator and the denominator of [`BesselSums`].
+fn sums_ratio(
+    numerator: ApproxInt,
+    denominator: ApproxInt,
+    reals: &Reals<'_, '_>,
+) -> Result<Fixed, Interrupted> {
+    let control = reals.checks.control();
+    let one = Integer::from(1);
+    let (ratio, _) =
+        control.phase("division and root", || reals.ratio(numerator, &one, denominator, &one))?;
     control.set_permille(800);
-    let logarithm = n.logarithm(&FOUR_TERMS, reals)?;
-    let correction = correction(&n, &bessel, &divisor, reals)?;
-    let corrected = reals.difference(&ratio.0, &correction)?;
-    let mut difference = reals.difference(&corrected, &logarithm)?;
-    difference.error = difference.error.saturating_add(1);
-    Ok(difference)
+    Ok(ratio)
 }
 
 /// Computes `K / I^2` from `I = bessel / divisor`. See [`by_brent_mcmillan`].

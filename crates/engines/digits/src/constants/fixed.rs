@@ -7,7 +7,6 @@
 
 use arithmetic::{
     control::{Interrupted, Site},
-    parallel::join_if,
     product::limbs::signed,
 };
 use rug::Integer;
@@ -109,15 +108,6 @@ impl Reals<'_, '_> {
     /// memory for that.
     pub(super) fn is_parallel(&self) -> bool {
         !self.checks.is_long(self.bits) && !self.checks.keeps_on_card()
-    }
-
-    /// Runs two independent computations.
-    pub(super) fn join<A: Send, B: Send>(
-        &self,
-        first: impl FnOnce() -> A + Send,
-        second: impl FnOnce() -> B + Send,
-    ) -> (A, B) {
-        join_if(self.is_parallel(), first, second)
     }
 
     pub(super) fn integer(&self, value: u64) -> Result<Fixed, Interrupted> {

@@ -1,7 +1,10 @@
 //! Evaluates a formula from its series: sums each series, divides numerator by denominator, adds the
 //! quotients, and applies the rational factor and the square root.
 
-use arithmetic::{control::Interrupted, parallel::map_if};
+use arithmetic::{
+    control::Interrupted,
+    parallel::{join_if, map_if},
+};
 use job::series::{SeriesFormula, SeriesRatio, Summand};
 use rug::Integer;
 
@@ -55,7 +58,9 @@ pub(super) fn value_and_trace(
     let (total, root) = control.phase("division and root", || {
         let total = || total(formula, summed, reals);
         let root = || root(formula.root, reals);
-        reals.join(total, root)
+        // Together they would raise the peak memory of a huge value, or exceed that of a card.
+        let has_room = !reals.checks.is_huge(reals.bits) && !reals.checks.keeps_on_card();
+        join_if(has_room, total, root)
     });
     let Total { value, summands, reciprocal } = total?;
     let root = root?;

@@ -69,6 +69,7 @@ fn routine_value(routine: Routine, reals: &Reals<'_, '_>) -> Result<Fixed, Digit
         Routine::GaussLegendre => Ok(gauss_legendre::pi(reals)?),
         Routine::ContinuedFraction => Ok(euler::e_by_continued_fraction(reals)?),
         Routine::BrentMcMillan => euler_gamma::by_brent_mcmillan(reals),
+        Routine::BesselQuotient => euler_gamma::by_bessel_quotient(reals),
         Routine::Sweeney => euler_gamma::by_sweeney(reals),
     }
 }

@@ -40,8 +40,8 @@
 //! # With a card
 //!
 //! If the [`Control`] has a card, the same formulas and error bounds run on numbers that live there
-//! (`checked_int/on_card.rs`). For a value that is too long for it, the card takes subtrees and single products, and the
-//! CPU holds the numbers. If a card fails with the numbers, the CPU begins anew.
+//! (`checked_int/on_card.rs`). For a value that is too long for it, the card takes subtrees, single products and blocks
+//! of decimals, and the CPU holds the numbers. If a card fails with the numbers, the CPU begins anew.
 
 mod approx_int;
 mod balls;
@@ -259,6 +259,18 @@ pub fn series_digits_with_witness(
     check_decimals(decimals)?;
     formula.check(decimals)?;
     with_checks(decimals, control, |checks| prove_with_witness(formula, decimals, is_first, checks))
+}
+
+/// Finds out without computing whether a witness for so many decimals of a formula is out of reach.
+///
+/// # Errors
+/// [`DigitsError::ExactSumsTooLong`], or [`DigitsError::Series`] if a series would need too many terms.
+pub fn check_witness(formula: &SeriesFormula, decimals: u64) -> Result<(), DigitsError> {
+    for summand in &formula.summands {
+        let series = &summand.series;
+        splitting::exact_bits(series, series.terms(digits_to_bits(decimals, LOG2_10))?)?;
+    }
+    Ok(())
 }
 
 fn prove_with_witness(

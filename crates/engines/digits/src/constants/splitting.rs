@@ -48,11 +48,11 @@ use super::{
 };
 
 /// The maximum number of terms in a leaf, where they are summed sequentially.
-const BLOCK_TERMS: u64 = 32;
+const BLOCK_TERMS: u64 = 56;
 /// The same for a series with short terms. No range that may have a checkpoint becomes a leaf.
 const SHORT_BLOCK_TERMS: u64 = CHECKPOINT_TERMS_MIN - 1;
 /// Nodes with fewer terms are computed on one thread.
-const PARALLEL_TERMS: u64 = 512;
+const PARALLEL_TERMS: u64 = 256;
 /// Guard bits for numbers truncated near the root, since each level may lose a few bits.
 const GUARD_BITS: u64 = 256;
 /// A precision larger than any number, which disables truncation.
@@ -89,12 +89,8 @@ pub(super) fn sum(
         let count = series.terms(bits + extra_bits)?;
         let from = series.first;
         let to = series.first + count;
-        let exact_bits = count.saturating_mul(Terms::new(series).bits_at(to));
-        if is_exact && exact_bits > EXACT_BITS_MAX {
-            return Err(SumError::TooLong { bits: exact_bits });
-        }
         if is_exact {
-            capacity::check_bits(exact_bits).map_err(Interrupted::from)?;
+            capacity::check_bits(exact_bits(series, count)?).map_err(Interrupted::from)?;
         }
         let node = splitting_tree(series, from, to, precision, value_bits, checks, permille.clone())?;
         let SplitNode { qb: denominator, b, t, p_bits, .. } = node;
@@ -115,6 +111,12 @@ pub(super) fn sum(
         numerator.error = Some(numerator.error.map_or(tail_error, |error| error.max(tail_error) + 1));
         return Ok(Sum { numerator, denominator, terms: count });
     }
+}
+
+/// Returns about the length of the exact sum of `count` terms, unless that exceeds GMP's integers.
+pub(super) fn exact_bits(series: &Hypergeometric, count: u64) -> Result<u64, SumError> {
+    let bits = count.saturating_mul(Terms::new(series).bits_at(series.first + count));
+    if bits > EXACT_BITS_MAX { Err(SumError::TooLong { bits }) } else { Ok(bits) }
 }
 
 /// Returns 1 plus the first `count` terms of a possibly divergent series, as a numerator and a denominator of

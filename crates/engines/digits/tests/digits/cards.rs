@@ -7,13 +7,18 @@ use std::{
     time::Duration,
 };
 
-use arithmetic::{card::CardRoom, control::Control};
-use digits::constants::{DigitsError, digits, series_digits};
+use arithmetic::{
+    card::CardRoom,
+    control::Control,
+    product::{MulBackend, product, sample},
+};
+use digits::constants::{DigitsError, digits, digits_with_witness, series_digits};
 use job::{
     digits::Constant,
     series::{SeriesFormula, SeriesRatio},
 };
 use proptest::{prelude::*, test_runner::TestRunner};
+use rug::{Integer, integer::Order};
 use wire::formula::Formula;
 
 use crate::fixtures::{
@@ -71,8 +76,44 @@ fn the_cpu_computes_what_does_not_fit_the_card() {
         }
     }
     let share = |room| assert_same_digits(Constant::Pi, Formula::Chudnovsky, 6_000, Some(room));
-    assert!((Some(300)..Some(950)).contains(&share(SMALL_ROOM)), "{:?}", share(SMALL_ROOM));
+    assert!((Some(300)..Some(1000)).contains(&share(SMALL_ROOM)), "{:?}", share(SMALL_ROOM));
     assert_eq!(share(CardRoom::default()), None);
+}
+
+#[test]
+fn a_card_keeps_the_work_of_a_value_whose_products_exceed_its_buffers() {
+    // This room holds about 9,000 decimals.
+    let room = CardRoom { memory_words: 8 << 11, product_words: 1 << 11 };
+    for formula in [Formula::Chudnovsky, Formula::GaussLegendre] {
+        let share = assert_same_digits(Constant::Pi, formula, 30_000, Some(room));
+        assert!(share >= Some(875), "{formula}: {share:?}");
+    }
+    let witness = |control| digits_with_witness(Constant::Pi, Formula::Chudnovsky, 45_000, &control).unwrap();
+    assert!(witness(with_room(Some(room))).0 == witness(Control::default()).0);
+}
+
+#[test]
+fn a_product_is_cut_into_pieces_that_fit_the_card() {
+    // A piece has 255 limbs, and the card holds three of each factor.
+    let room = CardRoom { memory_words: 7 << 10, product_words: 1 << 10 };
+    let ones = |words: usize| vec![u64::MAX; words];
+    let with_gap = |words: usize| [sample(100, 3), vec![0; words - 101], vec![1]].concat();
+    let random = |words: usize| sample(words, (words as u64) << 32);
+    for (short, long) in
+        [(128, 384), (128, 5_000), (255, 257), (256, 256), (510, 765), (766, 800), (2_040, 2_041)]
+    {
+        for limbs in [&ones as &dyn Fn(usize) -> Vec<u64>, &with_gap, &random] {
+            let [a, b] = [short, long].map(|words| Integer::from_digits(&limbs(words), Order::Lsf));
+            let control = with_room(Some(room));
+            assert!(product(&a, &b, MulBackend::Fast(&control)) == a * b, "{short} by {long} limbs");
+            let account = (control.card_share_permille(), control.failed_checks());
+            assert_eq!(account, (Some(1000), 0), "{short} by {long} limbs");
+        }
+    }
+    let too_long = Integer::from_digits(&random(2_041), Order::Lsf);
+    let control = with_room(Some(room));
+    assert!(product(&too_long, &too_long, MulBackend::Fast(&control)) == too_long.square());
+    assert_eq!(control.card_share_permille(), None);
 }
 
 #[test]
@@ -125,9 +166,12 @@ fn after_each_mishap(
 
 #[test]
 fn a_wrong_word_or_a_skipped_operation_in_any_phase_never_reaches_the_digits() {
-    for (formula, room) in
-        [(Formula::Chudnovsky, None), (Formula::GaussLegendre, None), (Formula::Ramanujan, Some(SMALL_ROOM))]
-    {
+    for (formula, room) in [
+        (Formula::Chudnovsky, None),
+        (Formula::GaussLegendre, None),
+        (Formula::Chudnovsky, Some(SMALL_ROOM)),
+        (Formula::Ramanujan, Some(SMALL_ROOM)),
+    ] {
         let mishaps: [fn(u64) -> CardMishap; 2] =
             [|seed| CardMishap::WrongWord { seed }, |_| CardMishap::Skipped];
         for mishap in mishaps {

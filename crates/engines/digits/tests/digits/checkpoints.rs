@@ -15,17 +15,18 @@ use wire::{
 use crate::fixtures::{checkpoints::InMemoryCheckpoints, lowered};
 
 /// Computations of all kinds: trees, iterations, and several stages in parallel.
-const COMPUTATIONS: [Computation; 10] = [
+const COMPUTATIONS: [Computation; 11] = [
     Computation { constant: Constant::Pi, formula: Formula::Chudnovsky, decimals: 12_000 },
     Computation { constant: Constant::Pi, formula: Formula::GaussLegendre, decimals: 2_000 },
     Computation { constant: Constant::Pi, formula: Formula::ArcTangents, decimals: 2_000 },
     Computation { constant: Constant::E, formula: Formula::ContinuedFraction, decimals: 5_000 },
     Computation { constant: Constant::E, formula: Formula::FactorialSeries, decimals: 5_000 },
-    Computation { constant: Constant::Zeta3, formula: Formula::AmdeberhanZeilberger, decimals: 2_000 },
+    Computation { constant: Constant::Zeta3, formula: Formula::AmdeberhanZeilberger, decimals: 2_900 },
     Computation { constant: Constant::Catalan, formula: Formula::Guillera, decimals: 1_500 },
     Computation { constant: Constant::EulerGamma, formula: Formula::BrentMcMillan, decimals: 3_000 },
     Computation { constant: Constant::EulerGamma, formula: Formula::Sweeney, decimals: 800 },
     Computation { constant: Constant::GammaThird, formula: Formula::GaussMean, decimals: 3_000 },
+    Computation { constant: Constant::EulerGamma, formula: Formula::BesselQuotient, decimals: 2_000 },
 ];
 
 #[derive(Debug, Clone, Copy)]
@@ -188,7 +189,8 @@ fn a_full_store_does_not_affect_the_result() {
 fn wrong_numbers_in_a_checkpoint_are_detected_by_a_second_prime() {
     let threads = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
     for (computation, site) in [0, 3, 5, 7].map(|which| (COMPUTATIONS[which], Site::Merge)) {
-        for result_index in [0, 1, 5] {
+        // The first saved node has at least three merges, and is short enough to stay exact.
+        for result_index in [0, 1, 2] {
             let Computation { constant, formula, decimals } = computation;
             let first = InMemoryCheckpoints::with(BTreeMap::new(), 1);
             let drill = FaultDrill { site, result_index, bit: 40, repeats: true, checks_enabled: false };

@@ -76,10 +76,10 @@ fn a_card_computes_both_formulas_of_a_closed_form() {
 }
 
 #[test]
-fn a_card_with_little_memory_takes_the_subtrees() {
+fn a_card_with_small_buffers_takes_subtrees_and_the_pieces_of_products() {
     for engine in engines() {
-        let share = share_without_faults(engine, 60 << 12, Constant::Pi, Formula::Chudnovsky, 25_000);
-        assert!((300..950).contains(&share), "{share}");
+        let share = share_without_faults(engine, 60 << 12, Constant::Pi, Formula::Chudnovsky, 45_000);
+        assert!((875..1000).contains(&share), "{share}");
         assert_eq!(share_without_faults(engine, 1000, Constant::Pi, Formula::Chudnovsky, 2_000), 0);
     }
 }

@@ -98,12 +98,14 @@ impl Version {
     }
 
     /// Returns those of a task's formulas that this version has. Versions 1 to 8 lack the second formulas of e, Catalan's
-    /// constant and the lemniscate constant.
+    /// constant and the lemniscate constant. Versions 1 to 9 lack that of Euler's constant.
     #[must_use]
     pub fn formulas(self, all: &'static [Formula]) -> &'static [Formula] {
         use Formula as F;
         match all {
             _ if self >= Self::WITH_ALL_FORMULAS => all,
+            [F::BrentMcMillan, .., F::Sweeney] => &[F::BrentMcMillan, F::Sweeney],
+            _ if self >= Self::Ninth => all,
             [F::FactorialSeries, .., F::ContinuedFraction] => &[F::FactorialSeries, F::ContinuedFraction],
             [F::Pilehrood, .., F::Guillera] => &[F::Pilehrood, F::Guillera],
             [F::GaussMean, .., F::LemniscateArcs] => &[F::GaussMean, F::LemniscateArcs],
@@ -112,7 +114,18 @@ impl Version {
     }
 
     /// The first version whose tasks have all of their formulas.
-    pub const WITH_ALL_FORMULAS: Self = Self::Ninth;
+    pub const WITH_ALL_FORMULAS: Self = Self::Tenth;
+
+    /// The versions that add formulas, each with the version of the capability `constants` that a worker needs for them.
+    const ADDING_FORMULAS: [(Self, u32); 2] = [(Self::Ninth, 1), (Self::Tenth, 2)];
+
+    /// Returns the row of [`Self::ADDING_FORMULAS`] with which a task gained the last of the formulas that it has in this
+    /// version. Returns `None` if the task has only the formulas of the first version.
+    pub(crate) fn last_gain(self, all: &'static [Formula]) -> Option<(Self, u32)> {
+        let own = self.formulas(all);
+        let gain = Self::ADDING_FORMULAS.into_iter().find(|(version, _)| version.formulas(all) == own);
+        gain.filter(|_| own != Self::First.formulas(all))
+    }
 
     /// In versions 1 to 5 a screening leaves a machine unknown whose units differ without a majority.
     pub(crate) fn fails_divided_machines(self) -> bool {

@@ -46,8 +46,9 @@ pub(crate) fn engines(decimals: u64) -> &'static [Engine] {
 /// The capability to compute, read and audit more than [`EARLIER_DECIMALS_MAX`] digits.
 pub(crate) static LONG_DECIMALS: Capability = Capability { name: "decimals", newest: 1, switch: None };
 
-/// The capability to compute closed forms, long series of a job's own, and the formulas that came with them.
-pub static CLOSED_FORMS: Capability = Capability { name: "constants", newest: 1, switch: None };
+/// The capability to compute closed forms, long series of a job's own, and the formulas that came with them. Its
+/// second version adds [`Formula::BesselQuotient`].
+pub static CLOSED_FORMS: Capability = Capability { name: "constants", newest: 2, switch: None };
 
 /// Returns what a task needs of a worker, if its longest number has this many digits.
 pub(crate) fn needs(digits: u64) -> Vec<Need> {

@@ -402,6 +402,11 @@ pub(crate) trait TaskKind {
         None
     }
 
+    /// See [`Task::audits_by_second_series`].
+    fn audits_by_second_series(&self) -> bool {
+        false
+    }
+
     /// The maximum size of the witness for [`AuditMethod::Residues`].
     fn witness_bytes_max(&self) -> u64 {
         0

@@ -104,18 +104,17 @@ impl Plan {
         })
     }
 
-    /// Returns the plan with the version of answers that has all formulas, if the job gains one by it.
+    /// Returns the plan with the earliest version of answers that has all formulas of `known`, if the job gains one by it.
     ///
     /// Some of these formulas have no published proof, so none may decide a task alone. The policy must therefore ask for
     /// different formulas. It must ask for no audit, because auditors can accept the outcome of a single prover.
     #[must_use]
-    pub fn with_all_formulas(self, policy: &Policy) -> Self {
-        let answer_version = Version::WITH_ALL_FORMULAS;
+    pub fn with_all_formulas(self, policy: &Policy, known: Version) -> Self {
         let needs_two_formulas = policy.distinct.contains(&Axis::Formula) && policy.audit_rule().is_none();
-        if needs_two_formulas && self.task(0).is_some_and(|task| task.gains_formula_in(answer_version)) {
-            Self { answer_version, ..self }
-        } else {
-            self
+        let gain = || known.last_gain(self.task(0)?.formulas());
+        match needs_two_formulas.then(gain).flatten() {
+            Some((answer_version, _)) => Self { answer_version, ..self },
+            None => self,
         }
     }
 

@@ -553,7 +553,7 @@ fn python_uses_the_formula_count_recorded_in_a_verdict() {
 #[test]
 #[ignore = "ci: needs Python"]
 fn a_job_of_an_earlier_version_needs_only_the_formulas_that_it_had() {
-    for constant in ["e", "catalan", "lemniscate"] {
+    for constant in ["e", "catalan", "lemniscate", "euler-gamma"] {
         let mut scenario = agreed(&digits_of(constant, "quorum = 3\ndistinct = [\"formula\"]"), 3);
         assert_accepted(constant, &scenario);
 

@@ -128,10 +128,11 @@ impl<const BITS: u32> DigitWriter for Avx512Writer<BITS> {
     }
 
     #[inline(always)]
-    fn write(&mut self, rounded: [&[f64; 8]; 2], bytes: &mut [MaybeUninit<u8>]) {
+    fn write(&mut self, [a, b, c, d]: [&[f64; 8]; 4], bytes: &mut [MaybeUninit<u8>]) {
         // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
-        let packed = unsafe { Self::packed(self.digits(rounded)) };
-        write_at_least(&packed, 2 * BITS as usize, bytes);
+        let [low, high] = unsafe { [Self::packed(self.digits([a, b])), Self::packed(self.digits([c, d]))] };
+        write_at_least(&low, 2 * BITS as usize, bytes);
+        write_at_least(&high, 2 * BITS as usize, &mut bytes[2 * BITS as usize..]);
     }
 
     #[inline(always)]

@@ -13,7 +13,7 @@ use std::arch::x86_64::{
 
 use std::mem::transmute;
 
-use super::{super::digit_writer::ScalarWriter, Lanes, Registers, SimdRoutine, avx512_writer::Avx512Writer};
+use super::{Lanes, Registers, SimdRoutine, avx2_writer::Avx2Writer, avx512_writer::Avx512Writer};
 
 /// The instruction sets that this CPU supports, widest first.
 pub(super) fn found() -> impl Iterator<Item = Registers> {
@@ -137,7 +137,7 @@ lanes!(
     _mm256_max_pd,
     _mm256_andnot_pd,
     across_4,
-    ScalarWriter
+    Avx2Writer
 );
 lanes!(
     __m512d,

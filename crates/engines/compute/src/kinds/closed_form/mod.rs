@@ -54,6 +54,11 @@ impl ComputeKind for ClosedFormDigits {
         series_of_magnitude(&self.constant, formula, false).is_some()
     }
 
+    fn check_witness(&self, formula: Formula) -> Result<(), EngineError> {
+        let Some(series) = series_of_magnitude(&self.constant, formula, false) else { return Ok(()) };
+        Ok(::digits::constants::check_witness(&series, self.decimals)?)
+    }
+
     fn witness_bytes_max(&self, formula: Formula) -> u64 {
         let series = series_of_magnitude(&self.constant, formula, false);
         series.map_or(0, |series| digits::witness_bytes_max(&series, self.decimals))
@@ -79,7 +84,7 @@ fn digit_bytes(graph: &Graph) -> u64 {
     let at_node = graph.nodes.iter().enumerate().map(|(index, node)| {
         let waiting = readers[..index].iter().filter(|reader| **reader >= index).count() as u64;
         let own = match node.operation {
-            Operation::Routine(Routine::BrentMcMillan | Routine::Sweeney) => 34,
+            Operation::Routine(Routine::BrentMcMillan | Routine::BesselQuotient | Routine::Sweeney) => 34,
             Operation::Gamma { .. } | Operation::Circular(..) | Operation::Atan(_) => 24,
             Operation::Series(_) | Operation::Exp(_) | Operation::Ln(_) | Operation::Mean => 20,
             _ => 14,

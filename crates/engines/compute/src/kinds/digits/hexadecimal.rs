@@ -8,7 +8,7 @@
 //! challenge, and compares them with the decimals. With t the fraction formed by the first d decimals, t and
 //! `t + 10^-d` must have the same digits in that window; otherwise (one case in 2^64) the check is skipped.
 //!
-//! Only the first 1/64 of the decimals is used, at least 1,000 and at most 16,384. A wrong table entry or a
+//! Only the first 1/64 of the decimals is used, at least 1,000 and at most 16,384, and the window lies in their second half. A wrong table entry or a
 //! systematically wrong library shows in the first digits, and the relations catch later faults. The reported
 //! error probability does not include this check.
 
@@ -41,7 +41,8 @@ pub(super) fn check(
     let places = text.split_once('.').map_or("", |(_, places)| places);
     let used = (places.len() / SHARE).clamp(DECIMALS_MIN, DECIMALS_MAX).min(places.len());
     let Some(last) = last_position(used) else { return Ok(()) };
-    let after = u64::try_from(ChallengeRng::new(seed).below(u128::from(last) + 1)).unwrap_or(0);
+    // A window shows only the errors before its end, and a wrong coefficient may leave dozens of decimals right.
+    let after = last - u64::try_from(ChallengeRng::new(seed).below(u128::from(last / 2) + 1)).unwrap_or(0);
     let Some(claimed) = window_of(&places[..used], after) else { return Ok(()) };
     let window = HexWindow::new(hexadecimal.fastest_series(), after, DIGITS, GUARD_BITS);
     let mut sum = job::hex_digits::Fraction::zero(window.fraction_bits());
@@ -85,6 +86,8 @@ fn window_of(places: &str, after: u64) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use digits::constants;
+    use job::series::{Hypergeometric, Polynomial, SeriesFormula};
+    use wire::formula::Formula;
 
     use super::*;
 
@@ -136,9 +139,39 @@ mod tests {
     }
 
     #[test]
+    fn the_decimals_of_a_series_with_any_wrong_coefficient_fail_for_every_seed() {
+        let right = Constant::Pi.series(Formula::Chudnovsky).expect("it is a series");
+        let mut planted = vec![SeriesFormula { root: right.root + 1, ..right.clone() }];
+        let mut plant = |change: &dyn Fn(&mut Hypergeometric)| {
+            let mut wrong = right.clone();
+            change(&mut wrong.summands[0].series);
+            planted.push(wrong);
+        };
+        plant(&|series| series.plus += 1);
+        let polynomials: [fn(&mut Hypergeometric) -> &mut Polynomial; 3] =
+            [|series| &mut series.p, |series| &mut series.q, |series| &mut series.a];
+        for polynomial in polynomials {
+            plant(&|series| polynomial(series).constant += 2);
+            plant(&|series| polynomial(series).factors[0].coefficients[1] += 1);
+        }
+        for (index, wrong) in planted.iter().enumerate() {
+            let text =
+                constants::series_digits(wrong, 1_000, true, &Control::default()).expect("it converges");
+            for seed in (0..=u8::MAX).map(|number| [number; 32]) {
+                let result = check(Constant::Pi, &text, &seed, &Control::default());
+                assert!(
+                    matches!(result, Err(AuditAbort::Fault(AuditFault::Hexadecimal { .. }))),
+                    "series {index}"
+                );
+            }
+        }
+    }
+
+    #[test]
     fn too_few_decimals_and_other_constants_skip_the_check() {
         assert!(check(Constant::Pi, "3.14", &[1; 32], &Control::default()).is_ok());
         assert!(check(Constant::E, "2.71", &[1; 32], &Control::default()).is_ok());
+        assert_eq!(job::digits::HEXADECIMAL_AUDIT_DECIMALS_MIN, 39);
         assert_eq!((last_position(38), last_position(39), last_position(1000)), (None, Some(0), Some(798)));
     }
 }

@@ -51,8 +51,19 @@ pub(super) fn digit_bytes(formula: Formula) -> u64 {
         | Formula::IntegerRoot => 8,
         Formula::Ramanujan | Formula::PellSeries => 10,
         Formula::GaussMean | Formula::Brown => 24,
-        Formula::BrentMcMillan | Formula::Sweeney => 34,
+        Formula::BrentMcMillan | Formula::BesselQuotient | Formula::Sweeney => 34,
         _ => 18,
+    }
+}
+
+/// The bytes that Chudnovsky's series needs with its witness, for each digit of a huge value. The bound on its witness would
+/// reserve far too much, because its exact sums are only about twice as long as the value. They grow by a ninth for each
+/// tenfold of the decimals.
+pub(super) fn audited_pi_digit_bytes(decimals: u64) -> u64 {
+    match decimals {
+        ..300_000_000 => 9,
+        300_000_000..3_000_000_000 => 10,
+        _ => 11,
     }
 }
 

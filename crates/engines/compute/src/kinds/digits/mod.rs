@@ -37,6 +37,9 @@ impl ComputeKind for Digits {
     }
 
     fn memory_bytes(&self, formula: Formula, with_witness: bool, threads: NonZeroUsize) -> u64 {
+        if with_witness && formula == Formula::Chudnovsky {
+            return memory_bytes(self.decimals, memory::audited_pi_digit_bytes(self.decimals), threads);
+        }
         let witness_bytes = if with_witness { self.witness_bytes_max(formula) } else { 0 };
         memory_bytes(self.decimals, memory::digit_bytes(formula), threads)
             .saturating_add(witness_memory_bytes(witness_bytes))
@@ -48,6 +51,11 @@ impl ComputeKind for Digits {
 
     fn is_auditable(&self, formula: Formula) -> bool {
         self.constant.series(formula).is_some()
+    }
+
+    fn check_witness(&self, formula: Formula) -> Result<(), EngineError> {
+        let Some(series) = self.constant.series(formula) else { return Ok(()) };
+        Ok(constants::check_witness(&series, self.decimals)?)
     }
 
     fn witness_bytes_max(&self, formula: Formula) -> u64 {

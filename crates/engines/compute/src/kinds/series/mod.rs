@@ -48,6 +48,11 @@ impl ComputeKind for SeriesDigits {
         try_select_series(self, formula).is_some()
     }
 
+    fn check_witness(&self, formula: Formula) -> Result<(), EngineError> {
+        let Some(series) = try_select_series(self, formula) else { return Ok(()) };
+        Ok(constants::check_witness(series, self.decimals)?)
+    }
+
     fn witness_bytes_max(&self, formula: Formula) -> u64 {
         try_select_series(self, formula).map_or(0, |series| digits::witness_bytes_max(series, self.decimals))
     }

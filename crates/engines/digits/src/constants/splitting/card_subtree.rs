@@ -21,10 +21,8 @@ const PRECISIONS_MAX: u64 = 4;
 impl SplitTree<'_, '_> {
     /// Returns the card, if it sums this range or its parts.
     pub(super) fn card_for(&self, range: Range) -> Option<&CardWorkspace> {
-        let control = self.checks.control();
-        let workspace = &control.card()?.workspace;
-        let is_long = self.exact_bits(range) >= control.thresholds().card_bits;
-        (is_long && !workspace.refuses(control.thresholds().card_bits / 8)).then_some(workspace)
+        let workspace = &self.checks.control().card()?.workspace;
+        self.checks.has_card_for(self.exact_bits(range)).then_some(workspace)
     }
 
     /// Returns `None` if the range is not one subtree of the card.

@@ -17,13 +17,17 @@ use std::{
 
 use arithmetic::{
     control::{Interrupted, Site},
+    parallel::{join_if, map_if},
     product::{ExactDivisor, MulBackend},
 };
 use job::series::{Hypergeometric, Polynomial};
 use rug::{Integer, ops::Pow};
 
 use super::SplitNode;
-use crate::constants::checked_int::{CheckedInt, ResidueChecks};
+use crate::constants::{
+    approx_int::ApproxInt,
+    checked_int::{CheckedInt, ResidueChecks},
+};
 
 /// The divided nodes have at most this share of the terms, so that many levels gain from them.
 const NODES_MIN: u64 = 256;
@@ -33,6 +37,8 @@ const NODE_TERMS_MIN: u64 = 1 << 10;
 const NODE_TERMS_MAX: u64 = 1 << 14;
 /// A node uses the factor for its number of terms, rounded down to this many leading bits.
 const LENGTH_BITS: u32 = 4;
+/// Fewer powers of primes are multiplied on one thread.
+const PARALLEL_PRIMES: usize = 64;
 
 /// The common factors of the nodes of one tree.
 pub(super) struct CommonFactors<'s> {
@@ -75,9 +81,12 @@ impl<'s> CommonFactors<'s> {
         }
         let bits = p.mantissa.bits().max(qb.mantissa.bits()).max(t.mantissa.bits());
         let CommonFactor { factor, divisor } = &*self.factor(terms, bits, checks)?;
-        for number in [qb, t].into_iter().chain(has_p.then_some(p)) {
+        let divide = |number: &mut ApproxInt| {
             number.mantissa = checks.exact_quotient(Site::Merge, &number.mantissa, factor, divisor)?;
-        }
+            Ok::<_, Interrupted>(())
+        };
+        let numbers = [qb, t].into_iter().chain(has_p.then_some(p)).collect();
+        map_if(true, numbers, &divide).into_iter().collect::<Result<(), _>>()?;
         *p_bits = p_bits.saturating_sub(factor.bits().saturating_sub(1));
         Ok(())
     }
@@ -148,7 +157,10 @@ fn product_of_powers(powers: &[(u64, u64)], checks: &ResidueChecks<'_>) -> Resul
         }
         _ => {
             let (low, high) = powers.split_at(powers.len() / 2);
-            checks.product(Site::Merge, &product_of_powers(low, checks)?, &product_of_powers(high, checks)?)
+            let is_parallel = powers.len() >= PARALLEL_PRIMES;
+            let (low, high) =
+                join_if(is_parallel, || product_of_powers(low, checks), || product_of_powers(high, checks));
+            checks.product(Site::Merge, &low?, &high?)
         }
     }
 }

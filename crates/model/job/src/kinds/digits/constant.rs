@@ -131,6 +131,7 @@ const ROWS: [ConstantRow; 12] = [
     }),
     row!(Constant::EulerGamma, "euler-gamma", consts::EULER_GAMMA, {
         BrentMcMillan: Recipe::Routine(Routine::BrentMcMillan),
+        BesselQuotient: Recipe::Routine(Routine::BesselQuotient),
         Sweeney: Recipe::Routine(Routine::Sweeney),
     }),
     row!(Constant::Lemniscate, "lemniscate", 2.622_057_554_292_119_6, {

@@ -34,6 +34,8 @@ use crate::{
 
 /// Up to this number of decimals, a task takes milliseconds.
 const LIGHT_DECIMALS_MAX: u64 = 20_000;
+/// Fewer decimals determine no window of hexadecimal digits that an audit could compare.
+pub const HEXADECIMAL_AUDIT_DECIMALS_MIN: u64 = 39;
 
 /// The first `decimals` decimals of a constant, truncated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,6 +89,10 @@ impl TaskKind for Digits {
 
     fn audit_error_log2(&self) -> Option<i32> {
         Some(audit_error_log2(self.decimals))
+    }
+
+    fn audits_by_second_series(&self) -> bool {
+        self.constant.hexadecimal().is_some() && self.decimals >= HEXADECIMAL_AUDIT_DECIMALS_MIN
     }
 
     fn execution(&self) -> Execution {

@@ -37,6 +37,8 @@ pub enum Routine {
     /// Euler's constant.
     BrentMcMillan,
     /// Euler's constant.
+    BesselQuotient,
+    /// Euler's constant.
     Sweeney,
 }
 

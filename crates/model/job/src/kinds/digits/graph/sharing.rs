@@ -29,19 +29,19 @@ enum Ingredient {
         denominator: u32,
     },
     Routine(Routine),
+    /// The binary splitting that two formulas for Euler's constant run with different arguments.
+    BesselSums,
     Mean,
     Evaluator,
 }
 
 impl Ingredient {
     fn all_of(operation: &Operation) -> Vec<Self> {
-        let with_logarithms = |routine, basis: &Basis| {
+        let with_logarithms = |routine, basis: &Basis| -> Vec<Self> {
             let summands = basis.logarithm(2).summands;
-            summands
-                .iter()
-                .map(|summand| Self::series(&summand.series))
-                .chain([Self::Routine(routine)])
-                .collect()
+            let series = summands.iter().map(|summand| Self::series(&summand.series));
+            let sums = (routine != Routine::Sweeney).then_some(Self::BesselSums);
+            series.chain([Self::Routine(routine)]).chain(sums).collect()
         };
         match *operation {
             Operation::Series(ref series) => vec![Self::series(series)],
@@ -49,7 +49,9 @@ impl Ingredient {
                 vec![Self::GammaSeries { numerator, denominator }]
             }
             Operation::Routine(routine @ Routine::BrentMcMillan) => with_logarithms(routine, &FOUR_TERMS),
-            Operation::Routine(routine @ Routine::Sweeney) => with_logarithms(routine, &SMALL_TERMS),
+            Operation::Routine(routine @ (Routine::BesselQuotient | Routine::Sweeney)) => {
+                with_logarithms(routine, &SMALL_TERMS)
+            }
             Operation::Routine(routine) => vec![Self::Routine(routine)],
             Operation::Mean | Operation::Exp(Way::Second) | Operation::Ln(Way::Second) => vec![Self::Mean],
             Operation::Evaluated(_) => vec![Self::Evaluator],
@@ -76,6 +78,7 @@ impl Ingredient {
         match self {
             Self::Series(_) | Self::GammaSeries { .. } => "a series",
             Self::Routine(_) => "the formula",
+            Self::BesselSums => "the code that sums Bessel's series",
             Self::Mean => "the arithmetic-geometric mean",
             Self::Evaluator => "the evaluator of expressions",
         }

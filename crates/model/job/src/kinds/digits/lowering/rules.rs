@@ -11,6 +11,7 @@ use num_traits::{One as _, Signed as _, ToPrimitive as _, Zero as _};
 use wire::formula::Formula;
 
 use super::{Identities, Lowering};
+use crate::answers::Version;
 use crate::kinds::{
     digits::{
         Constant,
@@ -59,7 +60,8 @@ impl Lowering {
     pub(super) fn named(&mut self, constant: Constant) -> Option<NodeIndex> {
         let is_allowed =
             |formula: &&Formula| self.identities == Identities::All || constant.is_proven_by(**formula);
-        let mut allowed = constant.formulas().iter().filter(is_allowed);
+        // A ballot names only the whole form, so its parts keep the formulas with which closed forms were released.
+        let mut allowed = Version::Ninth.formulas(constant.formulas()).iter().filter(is_allowed);
         let preferred = allowed.clone().find(|formula| self.preferred.contains(formula));
         let formula = *preferred.or_else(|| allowed.nth(usize::from(self.way == Way::Second)))?;
         let node = self.named_by(constant, formula)?;
