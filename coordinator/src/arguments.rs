@@ -601,6 +601,9 @@ pub struct DigitsArgs {
     /// Another expression for the same number, which is computed as the second formula
     #[arg(long, value_name = "EXPRESSION", allow_hyphen_values = true)]
     pub equals: Option<String>,
+    /// Compute a long value of pi by two whole formulas. Otherwise the embedded cluster computes it once, and audits it
+    #[arg(long)]
+    pub two_formulas: bool,
     /// Print one JSON object, with the vote and the digits
     #[arg(long)]
     pub json: bool,

@@ -110,6 +110,7 @@ impl SharingCluster {
             honest: 2,
             liar: false,
             cores: CoreSharing::Divided,
+            hands_over: false,
             sandboxes: None,
         };
         let runtime = Runtime::new().expect("a runtime");

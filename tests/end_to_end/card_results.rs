@@ -117,6 +117,7 @@ impl CardCluster {
             honest: workers,
             liar: false,
             cores: CoreSharing::Divided,
+            hands_over: false,
             sandboxes: None,
         };
         let card = Arc::new(StandInCard { model, conduct, changes: watch::Sender::default() });

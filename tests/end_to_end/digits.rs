@@ -48,6 +48,62 @@ fn the_digits_stand_alone_on_standard_output_and_no_file_stays() {
 }
 
 #[test]
+fn a_long_value_of_pi_is_computed_once_and_audited_unless_two_formulas_are_asked_for() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let answer = |more: &[&str]| {
+        let arguments = [&["digits", "pi", "1e6", "--no-gpu", "--json"], more].concat();
+        let output = alone(folder.path(), &arguments);
+        succeeds(&output);
+        let answer = object(&output);
+        assert!(answer["value"].as_str().is_some_and(|it| it.ends_with("5779458151")), "{more:?}");
+        answer["worth"].as_str().expect("a sentence").to_owned()
+    };
+    let worth = answer(&["--out", "proof"]);
+    for part in
+        ["1 worker computed the digits by `chudnovsky`, and 1 auditor", "2^-54", "with another series"]
+    {
+        assert!(worth.contains(part), "{worth}");
+    }
+    succeeds(&alone(folder.path(), &["verify", "proof"]));
+    for flag in ["--two-formulas", "--embedded-liar"] {
+        let worth = answer(&[flag]);
+        assert!(worth.contains("formulas among them") && !worth.contains("auditor"), "{worth}");
+    }
+}
+
+#[test]
+fn check_refuses_an_audit_whose_exact_sums_no_machine_can_hold() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    for (constant, policy, is_refused) in [
+        ("catalan", "mode = 'audited'", true),
+        ("catalan", "audit = 1", true),
+        ("pi", "mode = 'audited'", false),
+    ] {
+        let table = format!("[digits]\nconstant = '{constant}'\ndecimals = 10_000_000_000\n");
+        let job = format!("name = 'long'\nkind = 'digits'\n{table}[policy]\n{policy}\n");
+        fs::write(folder.path().join("long.toml"), job).expect("writable");
+        let output = alone(folder.path(), &["check", "long.toml"]);
+        assert_eq!(output.status.code(), Some(if is_refused { 2 } else { 0 }), "{}", printed(&output));
+        assert_eq!(errors(&output).contains("an audit needs exact sums"), is_refused, "{}", printed(&output));
+    }
+}
+
+#[test]
+fn the_two_fastest_formulas_of_eulers_constant_are_said_to_share_code() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let answer = object(&alone(
+        folder.path(),
+        &["digits", "euler_gamma", "30000", "--workers", "2", "--no-gpu", "--json"],
+    ));
+    assert!(answer["value"].as_str().is_some_and(|it| it.starts_with("0.577215664901532860606512090082")));
+    let worth = answer["worth"].as_str().expect("a sentence");
+    assert!(
+        worth.contains("2 formulas") && worth.contains("share the code that sums Bessel's series"),
+        "{worth}"
+    );
+}
+
+#[test]
 fn a_kept_certificate_holds_only_for_the_right_sign_and_integer_part() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let value = succeeds(&alone(folder.path(), &["digits", "-10000/3", "5", "--out", "proof"]));

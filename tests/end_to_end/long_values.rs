@@ -142,6 +142,16 @@ mod memory {
     }
 
     #[test]
+    fn two_formulas_vote_on_a_value_of_pi_whose_audit_does_not_fit() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let mut coordinator = limited(2_000_000, "coordinator");
+        let mut digits = Process::start(
+            coordinator.args(["digits", "pi", "1e9", "--embedded", "--no-gpu"]).current_dir(folder.path()),
+        );
+        digits.wait_for("so two formulas vote");
+    }
+
+    #[test]
     fn a_standing_cluster_refuses_only_a_file_that_earlier_releases_refused_too() {
         let cluster = Cluster::start();
         let _workers = ["ada", "bea"].map(|name| {

@@ -18,7 +18,8 @@ use wire::{
 };
 
 use crate::{
-    activity::ActivityMonitor, machine::gpus::Gpus, placement::Placer, programs::Sandboxes, turns::Turns,
+    activity::ActivityMonitor, handover::Handover, machine::gpus::Gpus, placement::Placer,
+    programs::Sandboxes, turns::Turns,
 };
 
 /// The bound on the state directory of a worker that has no setting for it.
@@ -57,6 +58,8 @@ pub struct WorkerConfig {
     pub threads: NonZeroUsize,
     /// Set if this worker takes turns at long arithmetic with the others of its process.
     pub turns: Option<Arc<Turns>>,
+    /// Set if all workers of the cluster run in this process, and its coordinator fetches no witness.
+    pub handover: Option<Arc<Handover>>,
     /// The display name.
     pub name: String,
     pub gpus: Arc<dyn Gpus>,

@@ -37,6 +37,8 @@ pub struct EmbeddedWorkers {
     /// Whether to add a worker that always returns wrong outcomes. It gets no card.
     pub liar: bool,
     pub cores: CoreSharing,
+    /// Whether provers [hand over](crate::handover) their evidence in memory.
+    pub hands_over: bool,
     pub sandboxes: Option<Arc<Sandboxes>>,
 }
 
@@ -54,6 +56,7 @@ impl EmbeddedWorkers {
             state_dir: PathBuf::new(),
             threads: NonZeroUsize::new(all_threads.get() / self.honest.max(1)).unwrap_or(NonZeroUsize::MIN),
             turns: (self.cores == CoreSharing::InTurns).then(|| Turns::new(all_threads)),
+            handover: self.hands_over.then(Arc::default),
             name: String::new(),
             gpus,
             placer: placer.into(),

@@ -37,6 +37,7 @@ pub mod config;
 pub mod embedded;
 pub mod executor;
 mod halt;
+pub mod handover;
 pub mod link;
 mod load;
 pub mod machine;

@@ -21,14 +21,16 @@ use crate::{
 const PRECISION_FLAGS: [&str; 4] = ["--decimals", "--digits", "--precision", "--places"];
 
 pub(super) async fn run(arguments: DigitsArgs) -> Result<ExitCode, CommandError> {
-    let DigitsArgs { constant, decimals, equals, json, run } = arguments;
+    let DigitsArgs { constant, decimals, equals, two_formulas, json, run } = arguments;
     let mut request = DigitsRequest { constant, decimals, equals };
     for note in request.respell() {
         eprintln!("note: {note}");
     }
     let awaiting = Awaiting { is_detached: false, json };
+    // The liar is there to be outvoted, and an audit might never give it the task.
+    let audited = if two_formulas || run.embedded_liar { None } else { request.audited_job()? };
     let JobEnd { code, held } =
-        submit::deliver(request.checked_job()?, &run, awaiting, Delivery::Value).await?;
+        submit::deliver(request.checked_job()?, audited, &run, awaiting, Delivery::Value).await?;
     let Some(mut held) = held else { return Ok(code) };
     held.summary["constant"] = json!(request.constant);
     held.summary["equals"] = json!(request.equals);

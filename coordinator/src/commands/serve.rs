@@ -153,6 +153,7 @@ pub(super) fn settings(
         keep_bytes: arguments.keep.0,
         keep_ledger: arguments.keep_ledger,
         remove_after: arguments.remove_after,
+        relays_witnesses: true,
     };
     let replace_after_ms = u64::try_from(arguments.replace_after.as_millis()).unwrap_or(u64::MAX);
     Ok(CoordinatorSettings {

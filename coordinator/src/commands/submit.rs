@@ -12,6 +12,7 @@ use checker::{
     memory::{self, ClusterKind},
 };
 use cli::{interrupted, interrupted_again};
+use job::task::AuditMethod;
 use wire::ids::JobId;
 
 use super::{
@@ -80,12 +81,14 @@ pub(super) async fn run_job(
     arguments: &RunArgs,
     awaiting: Awaiting,
 ) -> Result<ExitCode, CommandError> {
-    Ok(Box::pin(deliver(job, arguments, awaiting, Delivery::Folder)).await?.code)
+    Ok(Box::pin(deliver(job, None, arguments, awaiting, Delivery::Folder)).await?.code)
 }
 
-/// Like [`run_job`], with any delivery.
+/// Like [`run_job`], with any delivery. An embedded cluster runs `cheaper` in place of the job, if this machine has the
+/// memory for it.
 pub(super) async fn deliver(
     job: CheckedJob,
+    cheaper: Option<CheckedJob>,
     arguments: &RunArgs,
     awaiting: Awaiting,
     delivery: Delivery,
@@ -128,6 +131,14 @@ pub(super) async fn deliver(
             Err(CommandError::Input(reason.to_owned()))
         }
         Destination::Embedded(reason) => {
+            let job = match cheaper {
+                Some(cheaper) if memory::fits_this_machine(&cheaper) => cheaper,
+                Some(_) if !awaiting.json => {
+                    eprintln!("note: an audit would need more memory than is free, so two formulas vote");
+                    job
+                }
+                _ => job,
+            };
             run_embedded(job, arguments, awaiting, delivery, reason.as_deref()).await
         }
     }
@@ -153,6 +164,10 @@ async fn run_embedded(
     if programs {
         system::UnixFeature::Programs.require()?;
     }
+    // Several provers would each keep a witness in memory, beyond what they have reserved.
+    let has_one_witness = job.spec.policy.audit_rule().is_some_and(|rule| rule.is_single_prover)
+        && job.plan.tasks() == 1
+        && job.plan.task(0).is_some_and(|task| task.audits() == AuditMethod::Residues);
     let config = EmbeddedConfig {
         liar: arguments.embedded_liar,
         gpus,
@@ -160,6 +175,7 @@ async fn run_embedded(
         gpu_driving: arguments.preference.driving,
         programs,
         cores,
+        hands_over: has_one_witness,
         ..EmbeddedConfig::of(workers)
     };
     if !awaiting.json {

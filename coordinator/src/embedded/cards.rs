@@ -143,6 +143,7 @@ pub(super) fn start_process(
     command.args((gpus == GpuUse::Preferred).then_some("--prefer-gpu"));
     command.args(workers.liar.then_some("--embedded-liar"));
     command.args((workers.cores == CoreSharing::InTurns).then_some("--embedded-turns"));
+    command.args(workers.hands_over.then_some("--embedded-handover"));
     let mut child = command
         .stdin(Stdio::piped())
         .stdout(Stdio::null())

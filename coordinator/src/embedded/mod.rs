@@ -71,6 +71,8 @@ pub struct EmbeddedConfig {
     /// Whether the workers run the programs of jobs.
     pub programs: bool,
     pub cores: CoreSharing,
+    /// Whether provers [hand over](worker::handover) their evidence in memory.
+    pub hands_over: bool,
     /// The cluster's directory is deleted when it stops, so only benchmarks need a durable ledger.
     pub durability: Durability,
 }
@@ -124,6 +126,7 @@ impl EmbeddedConfig {
             gpu_driving: GpuDrivingArgs::default(),
             programs: false,
             cores: CoreSharing::Divided,
+            hands_over: false,
             durability: Durability::Memory,
         }
     }
@@ -153,7 +156,13 @@ impl EmbeddedCluster {
             awaits_all_workers: config.liar,
             ..Config::default()
         };
-        let options = ServerOptions { vote, keep_bytes: u64::MAX, keep_ledger: None, remove_after: None };
+        let options = ServerOptions {
+            vote,
+            keep_bytes: u64::MAX,
+            keep_ledger: None,
+            remove_after: None,
+            relays_witnesses: !config.hands_over,
+        };
         let server = server::start(&key, listener, &coordinator_dir, config.durability, options, &stop)?;
         let grant = Grant {
             role: Role::Worker,
@@ -167,6 +176,7 @@ impl EmbeddedCluster {
             honest: config.workers as usize,
             liar: config.liar,
             cores: config.cores,
+            hands_over: config.hands_over,
             sandboxes,
         };
         let process = match config.gpus {

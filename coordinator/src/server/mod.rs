@@ -119,6 +119,8 @@ pub struct ServerContext {
     pub outcomes: Arc<AcceptedOutcomes>,
     /// The witnesses that provers uploaded for audits.
     pub witnesses: Arc<Witnesses>,
+    /// See [`ServerOptions::relays_witnesses`].
+    pub relays_witnesses: bool,
     /// The tasks that are too large to send inside a lease.
     pub long_tasks: Arc<LongTasks>,
     /// The recently used pieces, which are among the files of `ledger`.
@@ -174,6 +176,7 @@ impl ServerContext {
             events,
             outcomes,
             witnesses: Arc::new(Witnesses::open(location.state_dir)),
+            relays_witnesses: options.relays_witnesses,
             long_tasks: Arc::default(),
             piece_holders: Arc::default(),
             pieces: Arc::new(BlobCache::new(Arc::clone(ledger.reader().files().store()), PIECES_CACHED_MAX)),
@@ -292,6 +295,8 @@ pub struct ServerOptions {
     pub keep_ledger: Option<LedgerLimit>,
     /// How long a worker may be gone before it leaves the list. `None` keeps all listed.
     pub remove_after: Option<Duration>,
+    /// Whether the coordinator passes witnesses from provers to auditors. Workers of one process can do without that.
+    pub relays_witnesses: bool,
 }
 
 /// Starts a standalone coordinator on `listener`. It runs until `stop` is cancelled.

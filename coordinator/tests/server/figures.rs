@@ -128,6 +128,7 @@ async fn figures_of_a_start_after_many_verdicts() {
             keep_bytes: u64::MAX,
             keep_ledger: None,
             remove_after: None,
+            relays_witnesses: true,
         };
         let listen = (Ipv4Addr::LOCALHOST, 0).into();
         let listener = Listener::bind(&key(), listen, ListenerConfig::default()).expect("a free port");

@@ -40,6 +40,7 @@ async fn a_leader_neither_writes_an_invalid_entry_nor_answers_after_it() {
         keep_bytes: u64::MAX,
         keep_ledger: None,
         remove_after: None,
+        relays_witnesses: true,
     };
     let leader = Leader::begin(location, options, None, &CancellationToken::new(), Box::new(disk.clone()));
     let leader = leader.expect("an empty ledger");

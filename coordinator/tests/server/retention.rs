@@ -67,7 +67,8 @@ struct RestartableCluster {
 fn serve(folder: &Path, key: &SecretKey, keep_bytes: u64) -> (Server, CancellationToken) {
     let stop = CancellationToken::new();
     let vote = Config { liveness: Some(LivenessConfig::default()), ..Config::default() };
-    let options = ServerOptions { vote, keep_bytes, keep_ledger: None, remove_after: None };
+    let options =
+        ServerOptions { vote, keep_bytes, keep_ledger: None, remove_after: None, relays_witnesses: true };
     let listen = (Ipv4Addr::LOCALHOST, 0).into();
     let listener = Listener::bind(key, listen, ListenerConfig::default()).expect("a free port");
     let state_dir = folder.join("coordinator");
@@ -84,6 +85,7 @@ impl RestartableCluster {
         for name in ["ada", "bea", "cai"] {
             let config = WorkerConfig {
                 turns: None,
+                handover: None,
                 drain: CancellationToken::new(),
                 is_paused: worker::config::never_paused(),
                 monitor: Arc::default(),

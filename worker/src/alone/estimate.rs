@@ -11,7 +11,7 @@ use std::{
 };
 
 use arithmetic::control::Control;
-use compute::engine;
+use compute::{audit, engine};
 use job::{
     outcome::Outcome,
     plan::Plan,
@@ -21,7 +21,7 @@ use job::{
 use wire::{domain::Axis, formula::Formula};
 
 use super::timed_powers::TimedPowers;
-use crate::config::threads_available;
+use crate::{config::threads_available, machine::memory};
 
 /// A task's samples are computed until one takes at least this long.
 const SAMPLE_MIN: Duration = Duration::from_millis(250);
@@ -47,6 +47,20 @@ fn formulas(task: &Task, policy: &Policy) -> impl Iterator<Item = Formula> {
 pub fn task_memory_bytes(task: &Task, policy: &Policy, threads: NonZeroUsize) -> u64 {
     let bytes = |formula| engine::memory_bytes(task, formula, policy.audit_rule().is_some(), threads);
     formulas(task, policy).map(bytes).max().unwrap_or(0)
+}
+
+/// Returns whether this machine has the memory for a task of the job now, and `spare_bytes` beside it.
+pub fn fits_memory(plan: &Plan, policy: &Policy, spare_bytes: u64) -> bool {
+    let needed_bytes = memory_bytes(plan, policy).saturating_add(spare_bytes);
+    memory::available_bytes(threads_available()).is_none_or(|available_bytes| needed_bytes <= available_bytes)
+}
+
+/// Returns why the audits that the policy asks for cannot succeed on any machine.
+pub fn audit_obstacle(plan: &Plan, policy: &Policy) -> Option<String> {
+    policy.audit_rule()?;
+    let task = plan.task(0)?;
+    let formulas = plan.answer_version().formulas(task.formulas());
+    Some(audit::obstacle(&task, formulas)?.to_string())
 }
 
 /// Returns the maximum memory that a worker reserves for one task.

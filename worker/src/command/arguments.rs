@@ -115,6 +115,9 @@ pub(crate) struct WorkerJoinArguments {
     /// Let the embedded workers take turns on all cores
     #[arg(long, hide = true, requires = "embedded")]
     pub embedded_turns: bool,
+    /// Let the embedded workers hand witnesses to each other in memory
+    #[arg(long, hide = true, requires = "embedded")]
+    pub embedded_handover: bool,
     /// The certificates that the worker presents in addition to its key.
     #[command(flatten)]
     pub certificates: TlsArgs,

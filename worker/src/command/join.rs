@@ -357,6 +357,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
             honest: arguments.copies.map_or(1, NonZeroUsize::get),
             liar: arguments.embedded_liar,
             cores: if arguments.embedded_turns { CoreSharing::InTurns } else { CoreSharing::Divided },
+            hands_over: arguments.embedded_handover,
             sandboxes: None,
         };
         let runtime = start_runtime()?;
@@ -394,6 +395,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     let certificates = arguments.certificates.files()?;
     let config = WorkerConfig {
         turns: None,
+        handover: None,
         coordinator,
         state_dir,
         threads,

@@ -6,6 +6,7 @@ use std::{ops::Range, time::Instant};
 
 use arithmetic::{
     control::Control,
+    hashing,
     residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError},
 };
 use bytes::Bytes;
@@ -18,6 +19,7 @@ use tracing::{info, warn};
 use transport::Connection;
 use wire::{
     audited::Audited,
+    digest::Domain,
     domain::Engine,
     formula::Formula,
     message::{AuditOrder, BlobName},
@@ -27,6 +29,7 @@ use wire::{
 use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, comparison::objection};
 use crate::{
     activity::TaskNote,
+    handover::Evidence,
     load::cards::{CardMeter, WorkRoute},
     machine::gpus::{GpuNeed, Gpus},
     placement::is_card_faster,
@@ -39,8 +42,7 @@ const BYTES_PER_TERM: usize = 64;
 struct AuditInput {
     task: Task,
     order: AuditOrder,
-    outcome: Bytes,
-    witness: Option<Bytes>,
+    evidence: Evidence,
 }
 
 impl Executor {
@@ -53,17 +55,26 @@ impl Executor {
         connection: Connection,
     ) -> Result<Computed, NotComputed> {
         let task = self.obtain_task(work.replica.task, bytes, &connection).await?;
-        // The reservation also covers the fetched blobs.
-        let memory = self.reserve(engine::audit_memory_bytes(&task, order.formula), &work).await?;
-        let name = BlobName::Outcome(order.outcome);
-        let outcome =
-            self.fetch(&connection, "outcome to be audited", name, task.outcome_bytes_max()).await?;
-        let witness = self.fetch_witness(&task, order, &connection).await?;
+        let fetching_bytes = engine::audit_memory_bytes(&task, order.formula);
+        let (memory, evidence) = if let Some(handover) = &self.handover {
+            let held_bytes =
+                audit::witness_bytes_max(&task, order.formula).saturating_add(task.outcome_bytes_max());
+            let memory = self.reserve(fetching_bytes.saturating_sub(held_bytes), &work).await?;
+            let lost = || NotComputed::Failed("the witness of the outcome to be audited is lost".to_owned());
+            (memory, handover.get(order.outcome, order.prover).ok_or_else(lost)?)
+        } else {
+            let memory = self.reserve(fetching_bytes, &work).await?;
+            let name = BlobName::Outcome(order.outcome);
+            let outcome =
+                self.fetch(&connection, "outcome to be audited", name, task.outcome_bytes_max()).await?;
+            let witness = self.fetch_witness(&task, order, &connection).await?;
+            (memory, Evidence { outcome, witness: witness.map(|whole| vec![whole]) })
+        };
         let weight = task.weight();
         let control = work.control.clone();
-        let evidence = AuditInput { task, order, outcome, witness };
+        let input = AuditInput { task, order, evidence };
         let executor = self.clone();
-        self.in_slot(weight, memory, control, move || executor.test(&evidence, &work)).await
+        self.in_slot(weight, memory, control, move || executor.test(&input, &work)).await
     }
 
     /// Returns `None` if the audit needs no witness, or can do without one that has not arrived.
@@ -88,11 +99,16 @@ impl Executor {
         }
     }
 
-    fn test(&self, evidence: &AuditInput, work: &ReplicaWork) -> Result<Computed, NotComputed> {
-        let AuditInput { task, order, outcome, witness } = evidence;
+    fn test(&self, input: &AuditInput, work: &ReplicaWork) -> Result<Computed, NotComputed> {
+        let AuditInput { task, order, evidence: Evidence { outcome, witness } } = input;
         let _computing = self.monitor.note(work.replica.task, TaskNote::Computing);
         work.control.check().map_err(|_| NotComputed::Cancelled)?;
         let start = Instant::now();
+        // A fetch has compared the digest already.
+        let hash = || hashing::digest(Domain::Outcome, &[outcome], hashing::SHARE_BYTES);
+        if self.handover.is_some() && self.on_pool(hash) != order.outcome {
+            return Err(NotComputed::Failed("the outcome to be audited does not have its digest".to_owned()));
+        }
         // The seed is drawn after the outcome and witness have arrived, so the prover cannot predict it.
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).map_err(|error| {
@@ -111,8 +127,9 @@ impl Executor {
             needs_card: work.gpu_need == Some(GpuNeed::Required),
         };
         let _routed = self.placer.meter.enter(WorkRoute::Audit);
-        let witness: Option<&[u8]> = witness.as_deref();
-        let slices = witness.as_ref().map(std::slice::from_ref);
+        let pieces: Option<Vec<&[u8]>> =
+            witness.as_ref().map(|pieces| pieces.iter().map(AsRef::as_ref).collect());
+        let slices = pieces.as_deref();
         let finding = self
             .on_pool(|| audit::audit_with(&sums, task, order.formula, outcome, slices, &seed, &work.control));
         let elapsed = start.elapsed();
@@ -144,7 +161,7 @@ impl Executor {
         };
         let audited = Audited { outcome: order.outcome, prover: order.prover, seed };
         let reports_pass = passed != self.behaviour.inverts_audits;
-        let reduced_bytes = outcome.len() + witness.map_or(0, <[u8]>::len);
+        let reduced_bytes = outcome.len() + witness.iter().flatten().map(Bytes::len).sum::<usize>();
         work.control.count_work(Engine::Cpu, (reduced_bytes / BYTES_PER_TERM) as u64);
         let OutcomeOrigin { engine, unit, note } = match card {
             Some(card) if work.control.card_share_permille().is_some() => self.origin_on(card, &work.control),

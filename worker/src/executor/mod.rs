@@ -73,6 +73,7 @@ use crate::{
     activity::{ActivityMonitor, TaskNote},
     config::WorkerConfig,
     halt::Halt,
+    handover::{Evidence, Handover},
     load::cards::{RoutedTask, WorkRoute},
     machine::{
         gpus::{GpuNeed, Gpus},
@@ -245,6 +246,7 @@ pub struct Executor {
     worker: NodeId,
     placer: Arc<Placer>,
     turns: Option<Arc<Turns>>,
+    handover: Option<Arc<Handover>>,
     pub(crate) monitor: Arc<ActivityMonitor>,
     pub(crate) units: Arc<WorkerUnits>,
     pub(crate) screenings: Arc<LeasedScreenings>,
@@ -304,6 +306,7 @@ impl Executor {
             worker: key.node_id(),
             placer: Arc::clone(&config.placer),
             turns: config.turns.clone(),
+            handover: config.handover.clone(),
             monitor: Arc::clone(&config.monitor),
             units,
             screenings: Arc::new(LeasedScreenings::new(config, key.node_id())),
@@ -783,6 +786,14 @@ impl Executor {
         let empty = || (work.witness && task.audits() == AuditMethod::Chains).then(Witness::default);
         if let Some(witness) = witness.or_else(empty) {
             let pieces = witness.into_parts().into_iter().map(Bytes::from_owner).collect();
+            if let Some(handover) = &self.handover {
+                let outcome = self
+                    .store
+                    .read(&computed.digest)
+                    .map_err(|error| NotComputed::Failed(error.to_string()))?;
+                handover.put(computed.digest, self.worker, Evidence { outcome, witness: Some(pieces) });
+                return Ok(computed);
+            }
             let stored = self.store.put_witness(task.witness_name(computed.digest), pieces);
             computed.holds.push(stored.map_err(|error: StoreError| NotComputed::Failed(error.to_string()))?);
         }

@@ -347,6 +347,16 @@ impl OutcomeStore {
         index.by_task.get(task).map(|entry| entry.quorum)
     }
 
+    /// Returns a stored outcome, unchecked.
+    pub(crate) fn read(&self, digest: &Digest) -> Result<Bytes, StoreError> {
+        let bytes = match self.locate(digest) {
+            Some(OutcomeSource::Memory(bytes)) => Ok(bytes),
+            Some(OutcomeSource::File(path)) => fs::read(path).map(Bytes::from),
+            None => Err(io::ErrorKind::NotFound.into()),
+        };
+        bytes.map_err(failed_in(&self.files))
+    }
+
     fn locate(&self, digest: &Digest) -> Option<OutcomeSource> {
         let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
         let task = index.by_digest.get(digest)?;

@@ -18,8 +18,9 @@ use crate::server::{outcomes::AcceptedOutcomes, room::FileClaim, witnesses::Witn
 
 impl Core {
     /// Starts fetching the evidence: the outcome unless it is already stored, and the witness if `witness` is
-    /// set.
+    /// set and this coordinator relays witnesses.
     pub(super) fn fetch_evidence(&mut self, job: JobId, index: u64, order: AuditOrder, witness: bool) {
+        let witness = witness && self.stores.relays_witnesses;
         self.store_inline(job, index, order.outcome);
         let (Some(background), Some(record)) = (self.inbox.background(), self.jobs.get_mut(job)) else {
             return;

@@ -11,6 +11,7 @@ use crate::server::{ServerContext, long_tasks::LongTasks, outcomes::AcceptedOutc
 pub(super) struct SharedStores {
     pub(super) outcomes: Arc<AcceptedOutcomes>,
     pub(super) witnesses: Arc<Witnesses>,
+    pub(super) relays_witnesses: bool,
     pub(super) long_tasks: Arc<LongTasks>,
     pieces: Arc<BlobCache>,
 }
@@ -20,6 +21,7 @@ impl SharedStores {
         Self {
             outcomes: Arc::clone(&shared.outcomes),
             witnesses: Arc::clone(&shared.witnesses),
+            relays_witnesses: shared.relays_witnesses,
             long_tasks: Arc::clone(&shared.long_tasks),
             pieces: Arc::clone(&shared.pieces),
         }

@@ -65,7 +65,8 @@ impl JobCheck {
                 estimate::disagreement(&job.plan)?
             ))
         };
-        if let Some(flaw) = job.spec.flaw().or_else(disagreement) {
+        let impossible_audit = || estimate::audit_obstacle(&job.plan, &job.spec.policy);
+        if let Some(flaw) = job.spec.flaw().or_else(impossible_audit).or_else(disagreement) {
             return Err(CommandError::Input(flaw));
         }
         let mut check = Self::untimed(job, "it is too long to express");

@@ -1,12 +1,16 @@
-//! Finds out before a submission whether a job's file is too long for the memory of the workers.
+//! Finds out before a submission whether a job is too large for the memory of the workers.
 
 use std::num::NonZeroUsize;
 
 use client::{Client, exit::CommandError};
 use user_files::job_file::CheckedJob;
 use wire::limits::SLOTS_MAX;
+use worker::alone::estimate;
 
 use crate::kinds::{self, JobWarning, WorkerRoom};
+
+/// An embedded cluster takes about this much memory before its first task, with some to spare.
+const EMBEDDED_CLUSTER_BYTES: u64 = 128 * 1024 * 1024;
 
 /// The cluster to which a job is submitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,6 +19,12 @@ pub enum ClusterKind {
     Standing,
     /// It gets no further workers, and each computes on this many threads.
     Embedded { threads: NonZeroUsize },
+}
+
+/// Returns whether an embedded cluster that starts now will have the memory for the job's tasks.
+#[must_use]
+pub fn fits_this_machine(job: &CheckedJob) -> bool {
+    estimate::fits_memory(&job.plan, &job.spec.policy, EMBEDDED_CLUSTER_BYTES)
 }
 
 /// Compares the memory that a job needs with what the connected workers have reported. Returns a warning if the job will

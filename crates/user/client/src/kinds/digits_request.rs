@@ -8,7 +8,7 @@ use job::{
     closed_form::{ClosedForm, ClosedFormDigits},
     digits::{Constant, Digits},
     plan::Plan,
-    policy::Policy,
+    policy::{Mode, Policy},
 };
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::Value;
@@ -22,6 +22,8 @@ use crate::{exit::CommandError, ready_made};
 
 /// A hint names this number of decimals if the user has named none.
 pub const SUGGESTED_DECIMALS: u64 = 1000;
+/// Fewer decimals take so little time that two whole formulas are worth it.
+const AUDITED_DECIMALS_MIN: u64 = 1_000_000;
 
 /// A request for the decimals of a constant. Two formulas must agree on them, unless there is only one.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -60,24 +62,41 @@ impl DigitsRequest {
     /// # Errors
     /// [`CommandError::Input`] if an expression is no constant, or is ambiguous.
     pub fn checked_job(&self) -> Result<CheckedJob, CommandError> {
-        let invalid = |errors: JobFileErrors| CommandError::Input(errors.to_string());
-        let mut spec = JobSpec {
+        let mut spec = self.spec()?;
+        let plan = Plan::new(&spec, None).map_err(invalid)?;
+        if plan.task(0).is_some_and(|task| task.formulas().len() > 1) {
+            spec.policy.compare_formulas();
+        }
+        checked(&spec)
+    }
+
+    /// Returns the job in which one worker computes and another audits, if the request is for a long value of pi. The audit
+    /// of pi also compares with another series. Other constants need too much memory for their witness, or have a second
+    /// formula that is as fast as the first.
+    ///
+    /// # Errors
+    /// As [`Self::checked_job`].
+    pub fn audited_job(&self) -> Result<Option<CheckedJob>, CommandError> {
+        let mut spec = self.spec()?;
+        if !matches!(
+            spec.work,
+            Work::Digits(Digits { constant: Constant::Pi, decimals: AUDITED_DECIMALS_MIN.. })
+        ) {
+            return Ok(None);
+        }
+        spec.policy.auditing.mode = Mode::Audited;
+        checked(&spec).map(Some)
+    }
+
+    fn spec(&self) -> Result<JobSpec, CommandError> {
+        Ok(JobSpec {
             name: job_name(&self.constant),
             description: String::new(),
             priority: Priority::Normal,
             work: self.work()?,
             policy: Policy::default(),
             names_replicas: false,
-        };
-        let plan = Plan::new(&spec, None).map_err(invalid)?;
-        if plan.task(0).is_some_and(|task| task.formulas().len() > 1) {
-            spec.policy.compare_formulas();
-        }
-        // The coordinator plans from the text.
-        let text = spec.to_toml();
-        let spec = JobSpec::parse(&text).map_err(invalid)?;
-        let plan = Plan::new(&spec, None).map_err(invalid)?;
-        Ok(CheckedJob { text, spec, file: None, plan, pieces: Arc::default() })
+        })
     }
 
     fn work(&self) -> Result<Work, CommandError> {
@@ -93,6 +112,19 @@ impl DigitsRequest {
         }
         Ok(ClosedFormDigits { constant, decimals }.into())
     }
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "it is an argument of `map_err`")]
+fn invalid(errors: JobFileErrors) -> CommandError {
+    CommandError::Input(errors.to_string())
+}
+
+/// Plans a job from its text, as the coordinator will.
+fn checked(spec: &JobSpec) -> Result<CheckedJob, CommandError> {
+    let text = spec.to_toml();
+    let spec = JobSpec::parse(&text).map_err(invalid)?;
+    let plan = Plan::new(&spec, None).map_err(invalid)?;
+    Ok(CheckedJob { text, spec, file: None, plan, pieces: Arc::default() })
 }
 
 /// Derives a job's name from its constant: `digits-exp-pi` from `exp(pi)`.

@@ -87,14 +87,12 @@ impl ReportSums {
         }
         let Some(accepted) = task.accepted() else { return };
         self.accepted += 1;
-        if task.audits.iter().any(|(cast, _)| cast.ballot.ballot.digest == accepted) {
-            let is_whole =
-                job.plan.task(task.decided.index).is_some_and(|task| task.is_evaluated_by_audits());
-            self.audited.whole += u64::from(is_whole);
-            self.audited.others += u64::from(!is_whole);
-        }
         let ballots = task.ballots.values().chain(&task.audits).map(|(cast, _)| &cast.ballot.ballot);
         let winners: Vec<_> = ballots.filter(|ballot| ballot.digest == accepted).collect();
+        if task.audits.iter().any(|(cast, _)| cast.ballot.ballot.digest == accepted) {
+            let formulas = winners.iter().map(|ballot| ballot.domain.formula);
+            self.audited.add(job.plan.task(task.decided.index).as_ref(), formulas);
+        }
         // A worker that has both computed and audited counts once, with its computation.
         let domains = winners.iter().rev().map(|ballot| (ballot.worker, &ballot.domain)).collect();
         self.independence.add(&domains);
@@ -176,7 +174,7 @@ impl ReportSums {
         let worth = if self.accepted > 0 && job.plan.is_screening() {
             "Each worker signed its own report, and nobody computed it again.".to_owned()
         } else {
-            let mut sentences = vec![self.independence.describe(self.accepted, self.audited)];
+            let mut sentences = vec![self.independence.describe(self.accepted, &self.audited)];
             sentences.extend(self.caveats.sentences);
             sentences.join(" ") + &self.cards.describe(self.accepted)
         };

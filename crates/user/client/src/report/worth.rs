@@ -3,7 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use job::{plan::Plan, task::CHAIN_AUDIT_ERROR_LOG2};
+use job::{
+    plan::Plan,
+    task::{AuditMethod, CHAIN_AUDIT_ERROR_LOG2, Task},
+};
 use wire::{
     domain::{Axis, FailureDomain},
     formula::Formula,
@@ -37,7 +40,7 @@ impl Independence {
         }
     }
 
-    pub(super) fn describe(&self, accepted: u64, audited: AuditedTasks) -> String {
+    pub(super) fn describe(&self, accepted: u64, audited: &AuditedTasks) -> String {
         let agreement = match (self.workers, accepted) {
             (None, _) => return "No value was accepted.".to_owned(),
             (Some(0 | 1), _) => return "One worker answered, and nobody checked it.".to_owned(),
@@ -78,15 +81,28 @@ impl Independence {
 }
 
 /// Counts the accepted tasks that have passed audits.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Default)]
 pub(super) struct AuditedTasks {
     /// Their auditors evaluated them again, with a witness of the long tests of primality.
-    pub(super) whole: u64,
-    pub(super) others: u64,
+    whole: u64,
+    others: u64,
+    /// Says how the job's only task was computed and audited, if it yields decimals.
+    decimals: Option<String>,
 }
 
 impl AuditedTasks {
-    fn describe(self) -> Option<String> {
+    /// Adds an audited task, with the formulas of its winning ballots.
+    pub(super) fn add(&mut self, task: Option<&Task>, formulas: impl Iterator<Item = Formula>) {
+        match task {
+            Some(task) if task.audits() == AuditMethod::Residues => {
+                self.decimals = describe_decimals(task, formulas);
+            }
+            Some(task) if task.is_evaluated_by_audits() => self.whole += 1,
+            _ => self.others += 1,
+        }
+    }
+
+    fn describe(&self) -> Option<String> {
         let proven = |tasks: &str| {
             format!(
                 "Auditors evaluated {tasks} again, and took only \"composite\" from a witness: a prime passes an auditor as \
@@ -94,7 +110,7 @@ impl AuditedTasks {
             )
         };
         match (self.whole, self.others) {
-            (0, 0) => None,
+            (0, 0) => self.decimals.clone(),
             (0, _) => Some("Some tested an answer at random places instead of computing it.".to_owned()),
             (_, 0) => Some(proven("every task")),
             (whole, others) => Some(format!(
@@ -104,6 +120,25 @@ impl AuditedTasks {
             )),
         }
     }
+}
+
+fn describe_decimals(task: &Task, formulas: impl Iterator<Item = Formula>) -> Option<String> {
+    let (audits, mut computed): (Vec<_>, Vec<_>) = formulas.partition(|formula| *formula == Formula::Audit);
+    let computers = counted(computed.len() as u64, "worker");
+    computed.sort_unstable();
+    computed.dedup();
+    let names = listed(computed.iter().map(|formula| format!("`{formula}`")).collect())?;
+    let auditors = counted(audits.len() as u64, "auditor");
+    let error_log2 = task.audit_error_log2()?;
+    let series = if task.audits_by_second_series() {
+        "Each audit also compared 16 hexadecimal digits near the beginning with another series."
+    } else {
+        "The audits took the series itself for right."
+    };
+    Some(format!(
+        "{computers} computed the digits by {names}, and {auditors} checked every step from the terms to the last digit \
+         modulo random primes: wrong digits pass an audit with a probability of at most 2^{error_log2}. {series}"
+    ))
 }
 
 /// Says what the agreement of the winners' formulas leaves unchecked.
@@ -156,12 +191,17 @@ mod tests {
             let workers = (0..).map(|seed| SecretKey::from_seed(&[seed; 32]).node_id());
             independence.add(&workers.zip(&domains).collect());
         }
-        independence.describe(tasks.len() as u64, AuditedTasks { whole: 0, others: is_audited.into() })
+        independence.describe(
+            tasks.len() as u64,
+            &AuditedTasks { others: is_audited.into(), ..AuditedTasks::default() },
+        )
     }
 
     #[test]
     fn a_report_names_the_tasks_that_were_only_sampled() {
-        let describe = |whole, others| AuditedTasks { whole, others }.describe().expect("there are audits");
+        let describe = |whole, others| {
+            AuditedTasks { whole, others, decimals: None }.describe().expect("there are audits")
+        };
         assert!(describe(5, 0).starts_with("Auditors evaluated every task again"));
         assert!(describe(5, 0).ends_with("at most 2^-36."));
         assert!(describe(5, 2).starts_with("Auditors evaluated 5 tasks again"));
