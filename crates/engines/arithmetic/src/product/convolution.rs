@@ -363,7 +363,7 @@ mod tests {
     #[ignore = "long: half a minute"]
     fn transforms_in_parts_multiply_with_every_radix() {
         const PRIME: u64 = (1 << 61) - 1;
-        for (words, radix) in [(2_400_000, 4), (3_000_000, 5), (3_600_000, 3), (4_200_000, 7)] {
+        for (words, radix) in [(2_400_000, 4), (3_000_000, 5), (3_600_000, 3), (4_300_000, 7)] {
             let blocks = blocks_for_product([words; 2], digit_bits(2 * words, false));
             assert_eq!(
                 FftPlan::for_blocks(Registers::Plain, blocks, &Thresholds::TUNED).parts().map(<[_]>::len),
