@@ -17,6 +17,20 @@ impl FreshPages {
     pub fn new(length_bytes: usize) -> io::Result<Self> {
         native::allocate(length_bytes).map(Self)
     }
+
+    /// Returns pages of another length, whose bytes are unspecified. Linux keeps those that it has already provided.
+    ///
+    /// # Errors
+    /// If the system has too little memory.
+    pub fn resized(self, length_bytes: usize) -> io::Result<Self> {
+        #[cfg(target_os = "linux")]
+        return native::resized(self.0, length_bytes).map(Self);
+        #[cfg(not(target_os = "linux"))]
+        {
+            drop(self);
+            Self::new(length_bytes)
+        }
+    }
 }
 
 impl Deref for FreshPages {

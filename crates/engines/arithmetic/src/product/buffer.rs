@@ -34,18 +34,21 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// Frees the cached buffers.
 pub(super) fn release() {
     locked(&SMALL).clear();
-    release_mappings();
+    drop(take_idle_mappings());
 }
 
-fn release_mappings() {
-    let idle: Vec<SharedMapping> =
-        locked(&MAPPINGS).extract_if(.., |mapping| mapping.used.is_empty()).collect();
-    drop(idle);
+/// Returns them from the shortest to the longest.
+fn take_idle_mappings() -> Vec<SharedMapping> {
+    locked(&MAPPINGS).extract_if(.., |mapping| mapping.used.is_empty()).collect()
+}
+
+fn mapping_bytes(blocks: usize) -> usize {
+    (blocks * size_of::<FftBlock>()).next_multiple_of(HUGE_PAGE_BYTES)
 }
 
 /// Maps at least `blocks` blocks. Returns `None` if the system refuses.
 fn map(blocks: usize) -> Option<FreshPages> {
-    FreshPages::new((blocks * size_of::<FftBlock>()).next_multiple_of(HUGE_PAGE_BYTES)).ok()
+    FreshPages::new(mapping_bytes(blocks)).ok()
 }
 
 struct SharedMapping {
@@ -116,9 +119,12 @@ impl FftAllocation {
     }
 
     fn in_new_mapping(blocks: usize) -> Option<Self> {
-        // The operands have outgrown every idle mapping.
-        release_mappings();
-        let mut memory = map(blocks)?;
+        // The operands have outgrown every idle mapping. The longest grows, and the others are freed.
+        let longest = take_idle_mappings().pop();
+        let mut memory = match longest {
+            Some(mapping) => mapping.memory.resized(mapping_bytes(blocks)).ok()?,
+            None => map(blocks)?,
+        };
         let mut mapping = SharedMapping { first: BlockPointer::of(&mut memory), memory, used: Vec::new() };
         let allocation = Self::Shared { mapping: mapping.first, start: mapping.take(blocks)? };
         let mut mappings = locked(&MAPPINGS);

@@ -3,76 +3,39 @@
 //! A quotient below `2^n` is the dividend times the inverse of the divisor, modulo `2^n` (Jebelean, "An
 //! algorithm for exact division", 1993).
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-};
-
 use rug::Integer;
 
 use super::{
-    MulBackend, TransformedFactor,
+    MulBackend,
     limbs::{bits, keep_bits, shift, view},
     linear::low_bits,
-    product, transformed,
+    product,
 };
-
-/// Quotients share a transform of the inverse if their lengths, rounded up to this many leading bits, are equal.
-const LENGTH_BITS: u32 = 5;
 
 /// An odd positive divisor, prepared for exact divisions.
 pub struct ExactDivisor {
     divisor_bits: u64,
-    dividend_bits_max: u64,
     /// The inverse of the divisor, modulo a power of two that exceeds every quotient.
     inverse: Integer,
-    /// Transforms of the low limbs of the inverse, by their number.
-    transforms: Mutex<BTreeMap<usize, Arc<TransformedFactor>>>,
 }
 
 impl ExactDivisor {
     pub fn new(divisor: &Integer, dividend_bits_max: u64, backend: MulBackend<'_>) -> Self {
         let divisor_bits = bits(divisor);
         let inverse = inverse(divisor, (dividend_bits_max + 1).saturating_sub(divisor_bits), backend);
-        Self { divisor_bits, dividend_bits_max, inverse, transforms: Mutex::default() }
+        Self { divisor_bits, inverse }
     }
 
-    pub fn dividend_bits_max(&self) -> u64 {
-        self.dividend_bits_max
-    }
-
-    /// Divides a multiple of the divisor that has at most [`ExactDivisor::dividend_bits_max`] bits. For any
-    /// other number the result is wrong.
+    /// Divides a multiple of the divisor that has at most `dividend_bits_max` bits. For any other number the result is
+    /// wrong.
     pub fn quotient(&self, dividend: &Integer, backend: MulBackend<'_>) -> Integer {
         let count = (bits(dividend) + 1).saturating_sub(self.divisor_bits);
         let words = shift(count.div_ceil(64));
-        let factor = view(low_limbs(dividend, words));
-        let by_transform =
-            self.transform(words, backend).and_then(|transform| transform.times(factor.as_limbs()));
-        let mut magnitude =
-            by_transform.unwrap_or_else(|| product(&factor, &view(low_limbs(&self.inverse, words)), backend));
+        let [factor, inverse] = [dividend, &self.inverse].map(|number| view(low_limbs(number, words)));
+        let mut magnitude = product(&factor, &inverse, backend);
         keep_bits(&mut magnitude, count);
         magnitude.shrink_to_fit();
         if *dividend < 0 { -magnitude } else { magnitude }
-    }
-
-    /// Frees the transforms.
-    pub fn release(&self) {
-        self.transforms.lock().unwrap_or_else(PoisonError::into_inner).clear();
-    }
-
-    /// Returns the transform of at least `words` low limbs of the inverse.
-    fn transform(&self, words: usize, backend: MulBackend<'_>) -> Option<Arc<TransformedFactor>> {
-        let MulBackend::Fast(control) = backend else { return None };
-        let words = words.next_multiple_of((words.next_power_of_two() >> LENGTH_BITS).max(1));
-        // The lock is not held during a transform, because a thread that waits in one may begin another division.
-        let transforms = || self.transforms.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = transforms().get(&words) {
-            return Some(Arc::clone(known));
-        }
-        let transform = Arc::new(transformed(control, &view(low_limbs(&self.inverse, words)), words)?);
-        transforms().insert(words, Arc::clone(&transform));
-        Some(transform)
     }
 }
 

@@ -155,10 +155,11 @@ fn splitting_tree(
     let leaf_terms_max = if terms.are_short(to) { SHORT_BLOCK_TERMS } else { BLOCK_TERMS };
     // A card multiplies the common factors sooner than the CPU finds them.
     let has_card = checks.control().card().is_some_and(|card| !card.workspace.refuses(1));
-    let common_factors = if has_card { None } else { CommonFactors::new(series, count) };
+    let term_bits = terms.bits_at(to);
+    let common_factors = if has_card { None } else { CommonFactors::new(series, count, term_bits, checks)? };
     let tree = SplitTree {
         series,
-        term_bits: terms.bits_at(to),
+        term_bits,
         terms,
         common_factors,
         leaf_terms_max,
@@ -201,13 +202,17 @@ impl Range {
         self.to - self.from
     }
 
-    /// Later terms are longer, so the first half gets slightly more terms (Xue's ratio, 0.5224).
     fn halves(self) -> (Self, Self) {
-        let first = self.terms() - self.terms() * 4_776 / 10_000;
+        let first = self.terms() - second_half_terms(self.terms());
         let middle = self.from + first.min(self.terms() - 1);
         let depth = self.depth + 1;
         (Self { to: middle, depth, ..self }, Self { from: middle, depth, ..self })
     }
+}
+
+/// Later terms are longer, so the first half gets slightly more terms (Xue's ratio, 0.5224).
+fn second_half_terms(terms: u64) -> u64 {
+    terms * 4_776 / 10_000
 }
 
 /// The values P, B Q, B and T of a range of terms.
@@ -239,7 +244,7 @@ struct SplitTree<'t, 'c> {
     terms: Terms,
     /// The bits that the last term adds to an exact number.
     term_bits: u64,
-    common_factors: Option<CommonFactors<'t>>,
+    common_factors: Option<CommonFactors>,
     leaf_terms_max: u64,
     reduced: ReducedSeries<'t>,
     checks: &'t ResidueChecks<'c>,
@@ -294,9 +299,8 @@ impl SplitTree<'_, '_> {
         let parallel = range.terms() >= PARALLEL_TERMS;
         let child = |child: Range, needs_p: bool| {
             let mut node = self.split(child, needs_p)?;
-            let is_due = |factors: &&CommonFactors<'_>| {
-                (child.terms()..range.terms()).contains(&factors.node_terms_max)
-            };
+            let is_due =
+                |factors: &&CommonFactors| (child.terms()..range.terms()).contains(&factors.node_terms_max);
             if let Some(factors) = self.common_factors.as_ref().filter(is_due) {
                 factors.divide(&mut node, child.terms(), needs_p, self.checks)?;
             }
@@ -309,7 +313,10 @@ impl SplitTree<'_, '_> {
                 Ok(right) => right,
                 Err(interruption) => return Err(self.save_orphan(first, left, interruption)),
             };
-            self.make_room();
+            if self.checks.is_huge(self.value_bits) {
+                // The merge cannot use what the subtrees have freed.
+                return_freed_memory();
+            }
             (left, right, precision)
         } else {
             match join_if(parallel, || child(first, true), || child(second, needs_p)) {
@@ -339,17 +346,6 @@ impl SplitTree<'_, '_> {
     /// About the length of the exact numbers of a node.
     fn exact_bits(&self, range: Range) -> u64 {
         range.terms().saturating_mul(self.term_bits)
-    }
-
-    /// Frees what the subtrees have left behind, before a long merge of a huge sum.
-    fn make_room(&self) {
-        if !self.checks.is_huge(self.value_bits) {
-            return;
-        }
-        if let Some(factors) = &self.common_factors {
-            factors.release();
-        }
-        return_freed_memory();
     }
 
     fn merge(&self, left: SplitNode, right: SplitNode, plan: MergePlan) -> Result<SplitNode, Interrupted> {

@@ -10,10 +10,7 @@
 //! The factor has about `d (log2 n - 4)` bits for each term. The divisions cost as much as one level of merges,
 //! so they take place at one level only.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeMap, iter::successors};
 
 use arithmetic::{
     control::{Interrupted, Site},
@@ -23,7 +20,7 @@ use arithmetic::{
 use job::series::{Hypergeometric, Polynomial};
 use rug::{Integer, ops::Pow};
 
-use super::SplitNode;
+use super::{SplitNode, second_half_terms};
 use crate::constants::{
     approx_int::ApproxInt,
     checked_int::{CheckedInt, ResidueChecks},
@@ -37,37 +34,56 @@ const NODE_TERMS_MIN: u64 = 1 << 10;
 const NODE_TERMS_MAX: u64 = 1 << 14;
 /// A node uses the factor for its number of terms, rounded down to this many leading bits.
 const LENGTH_BITS: u32 = 4;
+/// T may be longer than P and Q by the length of one value of a, for which this much room is left.
+const WEIGHT_BITS: u64 = 1 << 10;
 /// Fewer powers of primes are multiplied on one thread.
 const PARALLEL_PRIMES: usize = 64;
 
 /// The common factors of the nodes of one tree.
-pub(super) struct CommonFactors<'s> {
-    series: &'s Hypergeometric,
+pub(super) struct CommonFactors {
     /// The highest nodes with at most this many terms are divided.
     pub(super) node_terms_max: u64,
-    /// By number of terms.
-    factors: Mutex<BTreeMap<u64, Arc<CommonFactor>>>,
+    /// By the least number of terms. All are computed first, because the nodes that need one run at the same time.
+    factors: BTreeMap<u64, CommonFactor>,
 }
 
 struct CommonFactor {
     factor: CheckedInt,
     /// The factor, prepared for exact divisions.
     divisor: ExactDivisor,
+    dividend_bits_max: u64,
 }
 
-impl<'s> CommonFactors<'s> {
-    /// Returns `None` if a tree of `terms` terms gains nothing.
-    pub(super) fn new(series: &'s Hypergeometric, terms: u64) -> Option<Self> {
+impl CommonFactors {
+    /// Returns `None` if a tree of `terms` terms gains nothing. No term should add more than `term_bits` to a number.
+    pub(super) fn new(
+        series: &Hypergeometric,
+        terms: u64,
+        term_bits: u64,
+        checks: &ResidueChecks<'_>,
+    ) -> Result<Option<Self>, Interrupted> {
         let node_terms_max = (terms / NODES_MIN).min(NODE_TERMS_MAX);
         let has_slopes = [&series.p, &series.q].iter().all(|polynomial| slopes(polynomial).next().is_some());
-        (has_slopes && node_terms_max >= NODE_TERMS_MIN).then(|| Self {
-            series,
-            node_terms_max,
-            factors: Mutex::default(),
-        })
+        if !has_slopes || node_terms_max < NODE_TERMS_MIN {
+            return Ok(None);
+        }
+        let step = |terms: u64| 1 << (terms.bit_width() - LENGTH_BITS);
+        // The shortest divided node is the second half of the shortest undivided one.
+        let shortest = second_half_terms(node_terms_max + 1);
+        let first = shortest - shortest % step(shortest);
+        let lengths = successors(Some(first), |terms| Some(terms + step(*terms)));
+        let prepare = |terms: u64| {
+            let factor = product_of_powers(&prime_powers(series, terms), checks)?;
+            let dividend_bits_max = (terms + step(terms)).min(node_terms_max) * term_bits + WEIGHT_BITS;
+            let divisor =
+                ExactDivisor::new(factor.value(), dividend_bits_max, MulBackend::Fast(checks.control()));
+            Ok((terms, CommonFactor { factor, divisor, dividend_bits_max }))
+        };
+        let factors = map_if(true, lengths.take_while(|terms| *terms <= node_terms_max).collect(), &prepare);
+        Ok(Some(Self { node_terms_max, factors: factors.into_iter().collect::<Result<_, Interrupted>>()? }))
     }
 
-    /// Divides a node of `terms` terms that has lost no factors yet, unless it is truncated.
+    /// Divides a node of `terms` terms that has lost no factors yet, unless it is truncated or longer than expected.
     pub(super) fn divide(
         &self,
         node: &mut SplitNode,
@@ -76,11 +92,16 @@ impl<'s> CommonFactors<'s> {
         checks: &ResidueChecks<'_>,
     ) -> Result<(), Interrupted> {
         let SplitNode { p, p_bits, qb, t, .. } = node;
-        if !(p.is_exact() && qb.is_exact() && t.is_exact()) {
+        let Some((_, CommonFactor { factor, divisor, dividend_bits_max })) =
+            self.factors.range(..=terms).next_back()
+        else {
+            return Ok(());
+        };
+        let can_divide =
+            |number: &ApproxInt| number.is_exact() && number.mantissa.bits() <= *dividend_bits_max;
+        if !(can_divide(p) && can_divide(qb) && can_divide(t)) {
             return Ok(());
         }
-        let bits = p.mantissa.bits().max(qb.mantissa.bits()).max(t.mantissa.bits());
-        let CommonFactor { factor, divisor } = &*self.factor(terms, bits, checks)?;
         let divide = |number: &mut ApproxInt| {
             number.mantissa = checks.exact_quotient(Site::Merge, &number.mantissa, factor, divisor)?;
             Ok::<_, Interrupted>(())
@@ -89,39 +110,6 @@ impl<'s> CommonFactors<'s> {
         map_if(true, numbers, &divide).into_iter().collect::<Result<(), _>>()?;
         *p_bits = p_bits.saturating_sub(factor.bits().saturating_sub(1));
         Ok(())
-    }
-
-    /// Frees the transforms that the divisions so far have kept.
-    pub(super) fn release(&self) {
-        self.factors
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .values()
-            .for_each(|known| known.divisor.release());
-    }
-
-    /// Returns a common factor of all nodes of `terms` terms, prepared for dividends of `bits` bits.
-    fn factor(
-        &self,
-        terms: u64,
-        bits: u64,
-        checks: &ResidueChecks<'_>,
-    ) -> Result<Arc<CommonFactor>, Interrupted> {
-        let cut = (terms.ilog2() + 1).saturating_sub(LENGTH_BITS);
-        let terms = terms >> cut << cut;
-        // The lock is not held during products, because a thread that waits for one may begin another node.
-        let factors = || self.factors.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = factors().get(&terms).cloned();
-        let factor = match known {
-            Some(known) if known.divisor.dividend_bits_max() >= bits => return Ok(known),
-            Some(known) => known.factor.clone(),
-            None => product_of_powers(&prime_powers(self.series, terms), checks)?,
-        };
-        // Leave room for the longer numbers of later terms.
-        let divisor = ExactDivisor::new(factor.value(), bits + bits / 4, MulBackend::Fast(checks.control()));
-        let known = Arc::new(CommonFactor { factor, divisor });
-        factors().insert(terms, Arc::clone(&known));
-        Ok(known)
     }
 }
 
