@@ -3,7 +3,8 @@
 //!
 //! `worker compute` runs on one thread, with and without `--gpu`, and `cards/meter.c` meters that thread and those
 //! of the card's process. Opening the card and compiling happen on other threads. `QUORATE_BASELINE` names another version's
-//! `coordinator`, with its `worker` beside it, which then takes turns with ours.
+//! `coordinator`, with its `worker` beside it, which then takes turns with ours. One value exceeds the card, whose bindings the
+//! meter makes small for it.
 //!
 //! Options: `--items N` (the decimals of the long value, default 10^7, which runs once), `--rounds R` (default 5).
 
@@ -25,6 +26,10 @@ use serde_json::Value;
 
 /// The fewest decimals that a card computes.
 const SHORT_DECIMALS: u32 = 1_000_000;
+/// With bindings of this size, a card holds values of up to 2.5 million decimals.
+const SMALL_BINDING_BYTES: u32 = 1 << 24;
+/// 3.2 times as many.
+const OVERSIZED_DECIMALS: u32 = 8_000_000;
 const PRODUCT_FACTOR_BITS: u32 = 1 << 23;
 /// The runs without a card are short, so each round has several.
 const CPU_RUNS: usize = 7;
@@ -36,6 +41,8 @@ struct CardRow {
     formula: &'static str,
     decimals: u32,
     rounds: usize,
+    /// Replaces the driver's limit.
+    binding_bytes: Option<u32>,
 }
 
 fn main() -> ExitCode {
@@ -63,20 +70,26 @@ fn measure(rounds: usize, long: u32) -> Result<(), Box<dyn Error>> {
     let formulas =
         [("pi", "chudnovsky"), ("pi", "ramanujan"), ("pi", "gauss-legendre"), ("catalan", "pilehrood")];
     for (constant, formula) in formulas {
-        measure_row(&CardRow { constant, formula, decimals: SHORT_DECIMALS, rounds }, &workers, dir)?;
+        let row = CardRow { constant, formula, decimals: SHORT_DECIMALS, rounds, binding_bytes: None };
+        measure_row(&row, &workers, dir)?;
     }
-    let decimals = long.max(SHORT_DECIMALS);
-    measure_row(&CardRow { constant: "pi", formula: "chudnovsky", decimals, rounds: 1 }, &workers, dir)?;
+    for (decimals, binding_bytes) in
+        [(long.max(SHORT_DECIMALS), None), (OVERSIZED_DECIMALS, Some(SMALL_BINDING_BYTES))]
+    {
+        let row = CardRow { constant: "pi", formula: "chudnovsky", decimals, rounds: 1, binding_bytes };
+        measure_row(&row, &workers, dir)?;
+    }
     measure_product(&workers, dir)
 }
 
 fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box<dyn Error>> {
-    let CardRow { constant, formula, decimals, rounds } = *row;
+    let CardRow { constant, formula, decimals, rounds, binding_bytes } = *row;
     let table = format!("[digits]\nconstant = \"{constant}\"\ndecimals = {decimals}\n");
     fs::write(dir.join("job.toml"), format!("name = \"job\"\nkind = \"digits\"\n{table}"))?;
     let compute = |worker: &PathBuf| {
         let mut command = on_software_driver(worker, dir);
         command.args(["compute", "job.toml", "--threads", "1", "--formula", formula]);
+        command.envs(binding_bytes.map(|bytes| ("METER_BINDING_BYTES", bytes.to_string())));
         command
     };
     let mut alone = Rounds::default();
@@ -102,7 +115,8 @@ fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box
         idle.push(runs.iter().map(|run| run["idle_s"].as_f64()).collect());
         bytes.push(runs.iter().map(|run| run["copied_bytes"].as_f64()).collect());
     }
-    println!("{decimals} decimals of {constant} by {formula} (medians; rounds: {rounds})");
+    let bindings = binding_bytes.map_or_default(|bytes| format!(", with bindings of {} MiB", bytes >> 20));
+    println!("{decimals} decimals of {constant} by {formula}{bindings} (medians; rounds: {rounds})");
     print_figures("seconds of one core without a card", |version| alone.median(version));
     if workers.len() > 1 {
         print_figures("of the baseline's", |version| alone.ratio(version, 1));

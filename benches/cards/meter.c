@@ -3,7 +3,7 @@
 // threads. Each process keeps its `Reading` in the file `reading-PID`, since a card's process is ended by a signal.
 //
 // A thread's clock counts only a hundredth of its waits for the driver. It therefore sizes its submissions as for a card
-// that is a hundred times as fast.
+// that is a hundred times as fast. `METER_BINDING_BYTES` lowers the driver's limit for the binding of a buffer.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -20,6 +20,14 @@
 typedef void *Handle;
 typedef void *Resolver(Handle, const char *);
 typedef struct { uint64_t from, to, bytes; } Region;
+// The beginning of `VkPhysicalDeviceProperties`.
+typedef struct {
+    uint32_t identity[5];
+    char name[256];
+    uint8_t cache[16];
+    _Alignas(8) uint32_t earlier_limits[7];
+    uint32_t binding_bytes_max;
+} DeviceProperties;
 typedef struct { clockid_t clock; int64_t ns; } MeteredThread;
 typedef struct {
     int64_t host_ns;
@@ -36,6 +44,7 @@ static void (*mesa_copy)(Handle, Handle, Handle, uint32_t, const Region *);
 static void (*mesa_free)(Handle, Handle, void *);
 static int (*mesa_submit)(Handle, uint32_t, void *, Handle);
 static int (*mesa_wait)(Handle, void *, uint64_t);
+static void (*mesa_properties)(Handle, DeviceProperties *);
 static int (*system_clock)(clockid_t, struct timespec *);
 
 static _Thread_local int64_t hidden_ns;
@@ -184,12 +193,22 @@ static void *for_device(Handle device, const char *name) {
     return strcmp(name, "vkGetDeviceProcAddr") == 0 ? for_device : function;
 }
 
+static void properties(Handle device, DeviceProperties *found) {
+    mesa_properties(device, found);
+    const char *bytes = getenv("METER_BINDING_BYTES");
+    if (bytes) found->binding_bytes_max = strtoul(bytes, NULL, 10);
+}
+
 static void *from_mesa(const char *name) {
     return dlsym(dlopen("libvulkan_lvp.so", RTLD_LAZY), name);
 }
 
 void *vk_icdGetInstanceProcAddr(Handle instance, const char *name) {
     void *function = ((Resolver *)from_mesa(__func__))(instance, name);
+    if (function && strcmp(name, "vkGetPhysicalDeviceProperties") == 0) {
+        mesa_properties = function;
+        return properties;
+    }
     if (!function || strcmp(name, "vkGetDeviceProcAddr") != 0) return function;
     mesa_for_device = function;
     return for_device;

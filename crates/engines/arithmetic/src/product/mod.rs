@@ -164,6 +164,18 @@ pub fn products(control: &Control, common: &Integer, factors: [&Integer; 2]) -> 
     Some(result.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
 }
 
+/// Lets the card multiply the magnitude of `common` by that of each factor, for a caller that knows their residues:
+/// `are_right` checks the products. Returns `None` if they are left to the CPU.
+pub fn magnitudes_by_card<const COUNT: usize>(
+    control: &Control,
+    common: &Integer,
+    factors: [&Integer; COUNT],
+    are_right: &dyn Fn(&[Integer; COUNT]) -> bool,
+) -> Option<[Integer; COUNT]> {
+    let others = factors.map(|factor| (!std::ptr::eq(factor, common)).then(|| factor.as_limbs()));
+    offload::accepted_products(control, common.as_limbs(), others, are_right)
+}
+
 /// Transforms `common` once for many products with factors of at most `words_max` limbs. Returns `None` if
 /// these products would not use the transform.
 pub fn transformed(control: &Control, common: &Integer, words_max: usize) -> Option<TransformedFactor> {

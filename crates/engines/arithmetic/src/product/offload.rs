@@ -34,6 +34,25 @@ pub(super) fn products<const COUNT: usize>(
     common: &[u64],
     factors: [Option<&[u64]>; COUNT],
 ) -> Option<[Integer; COUNT]> {
+    let seed = &control.card()?.seed;
+    accepted_products(control, common, factors, &|products| {
+        let reducer = WordReducer::new(random_primes(seed, 1)[0]);
+        let form = |limbs: &[u64]| reducer.form_in_chunks(limbs, control.thresholds().chunk_words);
+        let common_form = form(common);
+        products.iter().zip(factors).all(|(product, other)| {
+            form(product.as_limbs())
+                == reducer.modulus().product(common_form, other.map_or(common_form, form))
+        })
+    })
+}
+
+/// Like [`products`], where `are_right` checks the results, which are not negative.
+pub(super) fn accepted_products<const COUNT: usize>(
+    control: &Control,
+    common: &[u64],
+    factors: [Option<&[u64]>; COUNT],
+    are_right: &dyn Fn(&[Integer; COUNT]) -> bool,
+) -> Option<[Integer; COUNT]> {
     let card = control.card()?;
     let others = factors.map(|factor| factor.unwrap_or(common));
     if !others.iter().all(|other| is_wanted(control, common.len(), other.len())) || card.workspace.is_busy() {
@@ -41,8 +60,6 @@ pub(super) fn products<const COUNT: usize>(
     }
     let words = card_words(common.len() + others.iter().map(|other| other.len()).max()?);
     let fits = u64::from(card.workspace.reserve(words).product_words) >= words;
-    let reducer = WordReducer::new(random_primes(&card.seed, 1)[0]);
-    let form = |limbs: &[u64]| reducer.form_in_chunks(limbs, control.thresholds().chunk_words);
     let goes_on = |_| control.check().is_ok();
     control.on_card(|workspace| {
         let products = if fits {
@@ -54,11 +71,8 @@ pub(super) fn products<const COUNT: usize>(
             }
             products
         };
-        let common_form = form(common);
-        let is_right = |(product, other): (&Integer, &[u64])| {
-            *product >= 0 && form(product.as_limbs()) == reducer.modulus().product(common_form, form(other))
-        };
-        if products.iter().zip(others).all(is_right) { Ok(products) } else { Err(CardError::Wrong) }
+        let is_right = products.iter().all(|product| *product >= 0) && are_right(&products);
+        if is_right { Ok(products) } else { Err(CardError::Wrong) }
     })
 }
 

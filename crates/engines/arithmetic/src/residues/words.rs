@@ -126,16 +126,13 @@ impl WordReducer {
         self.modulus.add(self.modulus.product(high, weight), low)
     }
 
-    /// Continues a reduction: `above` is the residue of the higher limbs, and `words` are the next lower
-    /// limbs. Unless `above` is 0, `words` must consist of whole blocks of [`BLOCK_WORDS`].
-    fn continue_reduction<W: Word>(&self, above: u64, words: &[W]) -> u64 {
-        let (blocks, top) = words.as_chunks::<BLOCK_WORDS>();
-        assert!(above == 0 || top.is_empty(), "only the highest block may be partial");
-        let mut form = if top.is_empty() { above } else { self.block_form(top) };
-        for block in blocks.iter().rev() {
-            form = self.modulus.add(self.modulus.product(form, self.block), self.block_form(block));
+    /// Adds the next higher limbs to a reduction. All earlier ones must have been whole blocks of [`BLOCK_WORDS`].
+    fn continue_reduction<W: Word>(&self, reduction: &mut Reduction, words: &[W]) {
+        let Reduction { form, weight } = reduction;
+        for block in words.chunks(BLOCK_WORDS) {
+            *form = self.modulus.add(*form, self.modulus.product(self.block_form(block), *weight));
+            *weight = self.modulus.product(*weight, self.block);
         }
-        form
     }
 
     /// Reduces at most one block of limbs.
@@ -216,16 +213,22 @@ pub fn forms<const N: usize, W: Word>(reducers: [&WordReducer; N], words: &[W]) 
     forms_by_words(reducers, words)
 }
 
-/// The portable implementation of [`forms`]. All reducers process a chunk while it is still in the cache.
+/// The residue of a number's lowest limbs, and that of the weight of the next.
+struct Reduction {
+    form: u64,
+    weight: u64,
+}
+
+/// The portable implementation of [`forms`]. All reducers process a chunk while it is still in the cache. The limbs are read
+/// in ascending order, which the CPU prefetches.
 fn forms_by_words<const N: usize, W: Word>(reducers: [&WordReducer; N], words: &[W]) -> [u64; N] {
-    let (chunk, top) = words.as_chunks::<L1_WORDS>();
-    let mut forms = reducers.map(|reducer| reducer.continue_reduction(0, top));
-    for chunk in chunk.iter().rev() {
-        for (form, reducer) in forms.iter_mut().zip(reducers) {
-            *form = reducer.continue_reduction(*form, chunk);
+    let mut reductions = reducers.map(|reducer| Reduction { form: 0, weight: reducer.modulus.one() });
+    for chunk in words.chunks(L1_WORDS) {
+        for (reduction, reducer) in reductions.iter_mut().zip(reducers) {
+            reducer.continue_reduction(reduction, chunk);
         }
     }
-    forms
+    reductions.map(|reduction| reduction.form)
 }
 
 /// Reduces a decimal string by each reducer. Bytes are not validated: a non-digit counts as an unspecified

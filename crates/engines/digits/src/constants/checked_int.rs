@@ -330,6 +330,9 @@ impl<'c> ResidueChecks<'c> {
         }
         let a = &*self.operand(a)?;
         let b = &*self.operand(b)?;
+        if let Some([product]) = self.products_by_card(a, [b]) {
+            return Ok(product);
+        }
         let form = self.prime().product(a.form, b.form);
         self.compute_checked(site, form, |method| {
             product::product_with_transformed(a.value(), b.value(), transform, method)
@@ -347,6 +350,9 @@ impl<'c> ResidueChecks<'c> {
         check_bits(common.bits() + factors[0].bits().max(factors[1].bits()))?;
         if common.is_on_card() || factors.iter().any(|factor| factor.is_on_card()) {
             return Ok(self.products_on_card(common, factors));
+        }
+        if let Some(products) = self.products_by_card(common, factors) {
+            return Ok(Some(products));
         }
         // A retry uses GMP, one product at a time.
         if matches!(self.deferred, Some(MulBackend::Gmp)) {
@@ -371,6 +377,9 @@ impl<'c> ResidueChecks<'c> {
             return Ok(square);
         }
         let a = &*self.operand(a)?;
+        if let Some([square]) = self.products_by_card(a, [a]) {
+            return Ok(square);
+        }
         let form = self.prime().product(a.form, a.form);
         self.compute_checked(site, form, |method| product::square(a.value(), method))
     }

@@ -24,8 +24,9 @@ use arithmetic::{
     card::{CardError, CardProgress, CardWorkspace, LongBatch, SumOfProducts, words_for_bits},
     card_arithmetic::{self, NumberSummary, ScaledNumber, SubtreePlan},
     control::{Cancelled, Interrupted},
-    product::limbs::signed,
+    product::{self, limbs::signed},
 };
+use rug::Integer;
 
 use super::{CheckedInt, IntPlace, ResidueChecks};
 
@@ -171,6 +172,34 @@ impl ResidueChecks<'_> {
             require(products.each_ref().map(CheckedInt::form) == forms)?;
             Ok(products)
         })
+    }
+
+    /// Like [`Self::products_on_card`], for factors and products in the host's memory.
+    pub(super) fn products_by_card<const COUNT: usize>(
+        &self,
+        common: &CheckedInt,
+        factors: [&CheckedInt; COUNT],
+    ) -> Option<[CheckedInt; COUNT]> {
+        // The residues of unchecked numbers may be wrong, for which the card would be blamed.
+        if self.deferred.is_some() || self.control.card().is_none() {
+            return None;
+        }
+        let forms = factors.map(|factor| self.prime().product(common.form, factor.form));
+        let is_negative = |index: usize| common.is_negative() != factors[index].is_negative();
+        let is_right = |(index, magnitude): (usize, &Integer)| {
+            let form = self.form(magnitude);
+            forms[index] == if is_negative(index) { self.prime().subtract(0, form) } else { form }
+        };
+        let mut magnitudes = product::magnitudes_by_card(
+            self.control,
+            common.value(),
+            factors.map(CheckedInt::value),
+            &|magnitudes| magnitudes.iter().enumerate().all(is_right),
+        )?;
+        Some(std::array::from_fn(|index| {
+            let magnitude = std::mem::take(&mut magnitudes[index]);
+            CheckedInt::new(if is_negative(index) { -magnitude } else { magnitude }, forms[index])
+        }))
     }
 
     /// `a 2^up + b` or `a 2^up - b`, which has the residue `form`.
