@@ -52,7 +52,7 @@ const BLOCK_TERMS: u64 = 56;
 /// The same for a series with short terms. No range that may have a checkpoint becomes a leaf.
 const SHORT_BLOCK_TERMS: u64 = CHECKPOINT_TERMS_MIN - 1;
 /// Nodes with fewer terms are computed on one thread.
-const PARALLEL_TERMS: u64 = 256;
+const PARALLEL_TERMS: u64 = 128;
 /// Guard bits for numbers truncated near the root, since each level may lose a few bits.
 const GUARD_BITS: u64 = 256;
 /// A precision larger than any number, which disables truncation.
@@ -306,7 +306,7 @@ impl SplitTree<'_, '_> {
             }
             Ok::<_, Interrupted>(node)
         };
-        let (left, right, right_precision) = if self.is_long(range) {
+        let (left, right) = if self.is_sequential(range) {
             let left = child(first, true)?;
             let precision = self.precision_after(&left, range, needs_p);
             let right = match child(Range { precision, ..second }, needs_p) {
@@ -317,10 +317,10 @@ impl SplitTree<'_, '_> {
                 // The merge cannot use what the subtrees have freed.
                 return_freed_memory();
             }
-            (left, right, precision)
+            (left, right)
         } else {
             match join_if(parallel, || child(first, true), || child(second, needs_p)) {
-                (Ok(left), Ok(right)) => (left, right, range.precision),
+                (Ok(left), Ok(right)) => (left, right),
                 (Ok(left), Err(interruption)) => return Err(self.save_orphan(first, left, interruption)),
                 (Err(interruption), Ok(right)) => return Err(self.save_orphan(second, right, interruption)),
                 (Err(interruption), Err(_)) => return Err(interruption),
@@ -329,6 +329,8 @@ impl SplitTree<'_, '_> {
         let started = Instant::now();
         self.progress.merged(range.terms())?;
         let unsaved = left.unsaved + right.unsaved;
+        let right_precision =
+            if self.is_long(range) { self.precision_after(&left, range, needs_p) } else { range.precision };
         let plan = MergePlan { precision: range.precision, right_precision, needs_p, parallel };
         let mut node = self.merge(left, right, plan)?;
         node.unsaved = unsaved + started.elapsed();
@@ -337,10 +339,13 @@ impl SplitTree<'_, '_> {
 
     /// Returns whether the children of a node are computed one after the other. In parallel they would need more
     /// memory than any later step, and the right one would not know how few bits it needs.
+    fn is_sequential(&self, range: Range) -> bool {
+        self.card_for(range).is_some() || (self.is_long(range) && self.exact_bits(range) >= self.value_bits)
+    }
+
+    /// Returns whether the merge of a node is worth dropping the bits that its right child does not need.
     fn is_long(&self, range: Range) -> bool {
-        let bits = self.exact_bits(range);
-        self.card_for(range).is_some()
-            || (self.checks.is_long(bits) && bits >= range.precision.min(self.value_bits))
+        self.card_for(range).is_some() || self.checks.is_long(self.exact_bits(range))
     }
 
     /// About the length of the exact numbers of a node.
