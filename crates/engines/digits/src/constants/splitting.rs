@@ -159,8 +159,8 @@ fn splitting_tree(
     let common_factors = if has_card { None } else { CommonFactors::new(series, count, term_bits, checks)? };
     let tree = SplitTree {
         series,
-        term_bits,
         terms,
+        term_bits,
         common_factors,
         leaf_terms_max,
         reduced,

@@ -155,6 +155,8 @@ fn product_of_powers(powers: &[(u64, u64)], checks: &ResidueChecks<'_>) -> Resul
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use arithmetic::control::Control;
     use job::series::PolynomialFactor;
     use proptest::prelude::*;
@@ -174,11 +176,41 @@ mod tests {
         product_of_powers(&prime_powers(series, terms), &ResidueChecks::new(&control)).unwrap().into_value()
     }
 
+    fn chudnovsky() -> Hypergeometric {
+        let [p, q, a, b] = ["-(6*k-5)*(2*k-1)*(6*k-1)", "10939058860032000*k^3", "545140134*k+13591409", "1"]
+            .map(|text| Polynomial::parse(text).unwrap());
+        Hypergeometric { first: 1, plus: 0, p, q, a, b }
+    }
+
     #[test]
     fn a_thousand_terms_of_pi_share_more_than_fifteen_bits_each() {
-        let [p, q, a, b] = ["-(6*k-5)*(2*k-1)*(6*k-1)", "10939058860032000*k^3", "1", "1"]
-            .map(|text| Polynomial::parse(text).unwrap());
-        assert!(factor(&Hypergeometric { first: 1, plus: 0, p, q, a, b }, 1_000).significant_bits() > 15_000);
+        assert!(factor(&chudnovsky(), 1_000).significant_bits() > 15_000);
+    }
+
+    #[test]
+    fn the_last_nodes_of_every_length_are_divided_unless_they_are_longer_than_expected() {
+        let series = chudnovsky();
+        let terms = Terms::new(&series);
+        let control = Control::default();
+        let checks = ResidueChecks::new(&control);
+        let end = 300_000;
+        let term_bits = terms.bits_at(end);
+        for (term_bits, is_divided) in [(term_bits, true), (term_bits / 2, false)] {
+            let factors = CommonFactors::new(&series, end, term_bits, &checks).unwrap().unwrap();
+            let longest = factors.node_terms_max;
+            for count in (second_half_terms(longest + 1)..longest).step_by(31).chain([longest]) {
+                let leaf = terms.leaf(end - count, end);
+                let [p, qb, b, t] = [&leaf.p, &leaf.qb, &leaf.b, &leaf.t]
+                    .map(|number| ApproxInt::exact(checks.wrap(number), 0));
+                let mut node = SplitNode { p_bits: p.bits_at_most(), p, qb, b, t, unsaved: Duration::ZERO };
+                factors.divide(&mut node, count, true, &checks).unwrap();
+                let factor = &leaf.t / node.t.mantissa.into_value();
+                assert_eq!(u64::from(factor.significant_bits()) > 10 * count, is_divided, "{count} terms");
+                assert_eq!(node.p.mantissa.into_value() * &factor, leaf.p, "{count} terms");
+                assert_eq!(node.qb.mantissa.into_value() * &factor, leaf.qb, "{count} terms");
+            }
+        }
+        assert_eq!(control.failed_checks(), 0);
     }
 
     proptest! {
