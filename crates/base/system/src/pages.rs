@@ -18,7 +18,7 @@ impl FreshPages {
         native::allocate(length_bytes).map(Self)
     }
 
-    /// Returns pages of another length, whose bytes are unspecified. Linux keeps those that it has already provided.
+    /// Returns pages of another length, whose bytes are unspecified. On Linux, the pages in use are kept.
     ///
     /// # Errors
     /// If the system has too little memory.
