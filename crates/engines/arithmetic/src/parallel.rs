@@ -42,19 +42,22 @@ impl HelpMark {
 
 /// As [`rayon::join`].
 pub fn join<A: Send, B: Send>(first: impl FnOnce() -> A + Send, second: impl FnOnce() -> B + Send) -> (A, B) {
-    let fork = MeasuredFork::begin();
+    let mut fork = MeasuredFork::begin();
     let (a, (b, was_stolen)) = rayon::join_context(
-        |_| {
-            let _branch = fork.as_ref().map(MeasuredFork::branch);
+        |context| {
+            let _branch = fork.as_ref().map(|fork| fork.branch(0, context.migrated()));
             first()
         },
         |context| {
-            let _branch = fork.as_ref().map(MeasuredFork::branch);
+            let _branch = fork.as_ref().map(|fork| fork.branch(1, context.migrated()));
             (second(), context.migrated())
         },
     );
     if was_stolen {
         count_help();
+        if let Some(fork) = &mut fork {
+            fork.note_wait();
+        }
     }
     (a, b)
 }

@@ -92,7 +92,7 @@ fn metered<T>(probe: Option<Probe>, computation: impl FnOnce() -> T) -> (T, Opti
         traffic_bytes: AtomicU64::new(0),
         has_unseen_forks: AtomicBool::new(false),
     });
-    let outer = PATH.replace(Some(StrandPath::new(&meter)));
+    let outer = PATH.replace(Some(StrandPath::new(&meter, None)));
     let value = computation();
     let path = PATH.replace(outer).filter(|_| !meter.has_unseen_forks.load(Ordering::Relaxed));
     let probed = path.map(|mut path| {
@@ -174,11 +174,13 @@ struct StrandPath {
 }
 
 impl StrandPath {
-    fn new(meter: &Arc<ForkMeter>) -> Self {
+    /// If this thread has just ended a strand, `ended_ns` saves a reading of the clock. A probe reads it anyway, which
+    /// leaves its own slow readings out of the strand.
+    fn new(meter: &Arc<ForkMeter>, ended_ns: Option<u64>) -> Self {
         let thread_at_start = meter.read_thread();
         Self {
             meter: Arc::clone(meter),
-            since_ns: meter.now_ns(),
+            since_ns: ended_ns.filter(|_| meter.probe.is_none()).unwrap_or_else(|| meter.now_ns()),
             thread_at_start,
             work_ns: 0,
             span_ns: 0,
@@ -212,10 +214,20 @@ pub(super) fn note_unseen_fork() {
 /// A fork into two branches. It suspends the calling thread's path until it is dropped.
 pub(super) struct MeasuredFork {
     parent: StrandPath,
+    branches: [BranchTimes; 2],
+    /// The end of the last strand on the thread that has forked.
+    ended_ns: AtomicU64,
+    has_waited: bool,
+    has_finished_branch: AtomicBool,
+}
+
+/// The sums of a finished branch. Only that branch writes them.
+#[derive(Default)]
+#[expect(clippy::struct_field_names, reason = "the postfix is the unit")]
+struct BranchTimes {
     work_ns: AtomicU64,
     span_ns: AtomicU64,
     faultless_span_ns: AtomicU64,
-    has_finished_branch: AtomicBool,
 }
 
 impl MeasuredFork {
@@ -228,31 +240,43 @@ impl MeasuredFork {
         }
         Some(Self {
             parent,
-            work_ns: AtomicU64::new(0),
-            span_ns: AtomicU64::new(0),
-            faultless_span_ns: AtomicU64::new(0),
+            branches: Default::default(),
+            ended_ns: AtomicU64::new(now_ns),
+            has_waited: false,
             has_finished_branch: AtomicBool::new(false),
         })
     }
 
-    /// Times what the calling thread does until the result is dropped.
-    pub(super) fn branch(&self) -> MeasuredBranch<'_> {
-        MeasuredBranch { fork: self, outer: PATH.replace(Some(StrandPath::new(&self.parent.meter))) }
+    /// Times what the calling thread does until the result is dropped. `has_migrated` says that another thread has forked.
+    pub(super) fn branch(&self, index: usize, has_migrated: bool) -> MeasuredBranch<'_> {
+        let ended_ns = (!has_migrated).then(|| self.ended_ns.load(Ordering::Relaxed));
+        let outer = PATH.replace(Some(StrandPath::new(&self.parent.meter, ended_ns)));
+        MeasuredBranch { fork: self, times: &self.branches[index], has_migrated, outer }
+    }
+
+    /// Notes that the thread that has forked has waited for another one. That time belongs to no strand.
+    pub(super) fn note_wait(&mut self) {
+        self.has_waited = true;
     }
 }
 
 impl Drop for MeasuredFork {
     fn drop(&mut self) {
-        let mut path = StrandPath::new(&self.parent.meter);
-        path.work_ns = self.parent.work_ns + *self.work_ns.get_mut();
-        path.span_ns = self.parent.span_ns + *self.span_ns.get_mut();
-        path.faultless_span_ns = self.parent.faultless_span_ns + *self.faultless_span_ns.get_mut();
+        let ended_ns = (!self.has_waited).then_some(*self.ended_ns.get_mut());
+        let mut path = StrandPath::new(&self.parent.meter, ended_ns);
+        let [first, second] = &mut self.branches;
+        path.work_ns = self.parent.work_ns + *first.work_ns.get_mut() + *second.work_ns.get_mut();
+        path.span_ns = self.parent.span_ns + *first.span_ns.get_mut().max(second.span_ns.get_mut());
+        path.faultless_span_ns = self.parent.faultless_span_ns
+            + *first.faultless_span_ns.get_mut().max(second.faultless_span_ns.get_mut());
         PATH.set(Some(path));
     }
 }
 
 pub(super) struct MeasuredBranch<'f> {
     fork: &'f MeasuredFork,
+    times: &'f BranchTimes,
+    has_migrated: bool,
     outer: Option<StrandPath>,
 }
 
@@ -260,9 +284,12 @@ impl Drop for MeasuredBranch<'_> {
     fn drop(&mut self) {
         let Some(mut path) = PATH.replace(self.outer.take()) else { return };
         let now_ns = path.end_strand();
-        self.fork.work_ns.fetch_add(path.work_ns, Ordering::Relaxed);
-        self.fork.span_ns.fetch_max(path.span_ns, Ordering::Relaxed);
-        self.fork.faultless_span_ns.fetch_max(path.faultless_span_ns, Ordering::Relaxed);
+        self.times.work_ns.store(path.work_ns, Ordering::Relaxed);
+        self.times.span_ns.store(path.span_ns, Ordering::Relaxed);
+        self.times.faultless_span_ns.store(path.faultless_span_ns, Ordering::Relaxed);
+        if !self.has_migrated {
+            self.fork.ended_ns.store(now_ns, Ordering::Relaxed);
+        }
         // The later branch hands its place to the strand after the join.
         let is_earlier = !self.fork.has_finished_branch.swap(true, Ordering::Relaxed);
         if is_earlier && path.meter.runnable.fetch_sub(1, Ordering::Relaxed) == 2 {
