@@ -79,8 +79,8 @@ pub enum CoordinatorCommand {
     /// Print the decimals of a constant, such as pi or "exp(pi)"
     ///
     /// The command chooses a cluster as `submit` does. Two formulas must agree, unless the constant has only
-    /// one. The digits go to standard output, and the vote to standard error. The last decimal is truncated,
-    /// not rounded.
+    /// one. An embedded cluster computes a million decimals of pi or more only once, and audits them. The
+    /// digits go to standard output, and the vote to standard error. The last decimal is truncated, not rounded.
     ///
     /// The exit code is 0 if the digits were accepted. Otherwise the command prints no digits.
     #[command(after_help = examples::DIGITS)]
@@ -311,7 +311,8 @@ pub struct ServerArgs {
     pub advertise: Option<Address>,
     #[command(flatten)]
     pub tcp: TcpArgs,
-    /// How often each worker sends a heartbeat, from 100ms to 1m
+    /// How often each worker sends a heartbeat, from 100ms to 1m. With more than 64 workers, the leader lengthens
+    /// a short interval, up to 8s
     #[arg(long, env = "QUORATE_HEARTBEAT", default_value = "1s", value_name = "DURATION", value_parser = parse_heartbeat)]
     pub heartbeat: Duration,
     /// How sure the coordinator must be before it suspects that a silent worker has failed, from 1 (one false
