@@ -13,7 +13,7 @@ pub enum Stop {
     Undefined,
     #[error("its intervals do not settle it")]
     Unsettled,
-    #[error("the reference evaluator computes no integral, and no infinite sum or product")]
+    #[error("the reference evaluator computes no integral, no infinite sum or product, and no `solve`")]
     Limit,
     #[error("its numbers are too long")]
     TooLarge,

@@ -47,10 +47,10 @@ fn is_obstacle(stop: Stop) -> bool {
     matches!(stop, Stop::TooCostly | Stop::TooLarge | Stop::Limit)
 }
 
-fn reason(stop: Stop) -> &'static str {
+fn reason(stop: Stop) -> String {
     match stop {
-        Stop::Limit => "the reference evaluator computes no integral, and no infinite sum or product",
-        _ => "that is too costly for the reference evaluator",
+        Stop::Limit => stop.to_string(),
+        _ => "that is too costly for the reference evaluator".to_owned(),
     }
 }
 

@@ -307,5 +307,6 @@ fn the_forecast_names_only_points_that_cannot_be_compared() {
     let costly = uncompared_points("find p in 3..=10^5 if is_prime(p): is_prime(2^p - 1)").unwrap();
     assert!(costly.starts_with("at points such as p = ") && costly.contains("too costly"), "{costly}");
     assert!(uncompared_points("integral(x in 0..1: x) < 1").unwrap().contains("no integral"));
+    assert!(uncompared_points("solve(x in 0..1: cos(x) == x) < 1").unwrap().contains("no `solve`"));
     assert!(uncompared_points("prime_pi(10^13)").unwrap().starts_with("as a whole"));
 }
