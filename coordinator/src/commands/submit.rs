@@ -84,11 +84,11 @@ pub(super) async fn run_job(
     Ok(Box::pin(deliver(job, None, arguments, awaiting, Delivery::Folder)).await?.code)
 }
 
-/// Like [`run_job`], with any delivery. An embedded cluster runs `cheaper` in place of the job, if this machine has the
-/// memory for it.
+/// Like [`run_job`], with any delivery. An embedded cluster runs `audited` in place of the job, if this machine can
+/// hold its numbers.
 pub(super) async fn deliver(
     job: CheckedJob,
-    cheaper: Option<CheckedJob>,
+    audited: Option<CheckedJob>,
     arguments: &RunArgs,
     awaiting: Awaiting,
     delivery: Delivery,
@@ -131,14 +131,11 @@ pub(super) async fn deliver(
             Err(CommandError::Input(reason.to_owned()))
         }
         Destination::Embedded(reason) => {
-            let job = match cheaper {
-                Some(cheaper) if memory::fits_this_machine(&cheaper) => cheaper,
-                Some(_) if !awaiting.json => {
-                    eprintln!("note: an audit would need more memory than is free, so two formulas vote");
-                    job
-                }
-                _ => job,
-            };
+            let lack = audited.as_ref().and_then(memory::lack_for_audit);
+            if let Some(lack) = lack.filter(|_| !awaiting.json) {
+                eprintln!("note: an audit would need {lack}, so two formulas vote");
+            }
+            let job = audited.filter(|_| lack.is_none()).unwrap_or(job);
             run_embedded(job, arguments, awaiting, delivery, reason.as_deref()).await
         }
     }

@@ -59,3 +59,7 @@ class SinglePc(unittest.TestCase):
 
     def test_too_long_a_number_is_refused(self):
         self.assertIn(TOO_LONG, self.coordinator("digits", "pi", "480000001", code=3))
+
+    def test_two_formulas_vote_where_an_audit_needs_too_long_a_number(self):
+        self.assertIn("longer numbers than this system holds", self.zip.first_message("coordinator", "digits", "pi", "400000000"))
+        self.assertIn("1 auditor checked", self.coordinator("digits", "pi", "1000000"))

@@ -24,6 +24,16 @@ class UnpackedZip:
     def run(self, program, *arguments, code=0, typed=""):
         return self.run_command([*self.command(program), *arguments], code, typed)
 
+    def first_message(self, program, *arguments):
+        """Returns the first line of the standard error, and ends the program."""
+        command = [*self.command(program), *arguments]
+        with subprocess.Popen(
+            command, cwd=self.folder, env=self.environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, encoding="utf-8"
+        ) as process:
+            line = process.stderr.readline()
+            process.kill()
+        return line
+
     def run_command(self, command, code=0, typed=""):
         """Returns the standard output, followed by the standard error."""
         done = subprocess.run(

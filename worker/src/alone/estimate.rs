@@ -55,6 +55,12 @@ pub fn fits_memory(plan: &Plan, policy: &Policy, spare_bytes: u64) -> bool {
     memory::available_bytes(threads_available()).is_none_or(|available_bytes| needed_bytes <= available_bytes)
 }
 
+/// Returns whether GMP on this system can hold the numbers of the witnesses for the job's first task.
+pub fn witness_fits_integers(plan: &Plan, policy: &Policy) -> bool {
+    plan.task(0)
+        .is_none_or(|task| formulas(&task, policy).all(|formula| audit::fits_integers(&task, formula)))
+}
+
 /// Returns why the audits that the policy asks for cannot succeed on any machine.
 pub fn audit_obstacle(plan: &Plan, policy: &Policy) -> Option<String> {
     policy.audit_rule()?;

@@ -19,7 +19,10 @@
 //!
 //! Every defect in an outcome or a witness is reported as [`AuditFinding::Failed`].
 
-use arithmetic::control::{Cancelled, Control};
+use arithmetic::{
+    capacity,
+    control::{Cancelled, Control},
+};
 use job::{expressions::Difference, outcome::Outcome, task::Task};
 use wire::formula::Formula;
 
@@ -63,6 +66,11 @@ pub fn obstacle(task: &Task, formulas: &[Formula]) -> Option<EngineError> {
     let auditable = formulas.iter().filter(|formula| kind.is_auditable(**formula));
     let obstacles: Option<Vec<_>> = auditable.map(|formula| kind.check_witness(*formula).err()).collect();
     obstacles?.into_iter().next()
+}
+
+/// Returns whether GMP on this system can hold the exact sums that a witness of this formula needs.
+pub fn fits_integers(task: &Task, formula: Formula) -> bool {
+    kinds::of(task).check_witness(formula).is_ok_and(|bits| capacity::check_bits(bits).is_ok())
 }
 
 /// The maximum size of a witness for this task, or 0 if the audit needs no witness.

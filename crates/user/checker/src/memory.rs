@@ -21,10 +21,14 @@ pub enum ClusterKind {
     Embedded { threads: NonZeroUsize },
 }
 
-/// Returns whether an embedded cluster that starts now will have the memory for the job's tasks.
+/// Says what an embedded cluster that starts now will lack for an audited job, if anything.
 #[must_use]
-pub fn fits_this_machine(job: &CheckedJob) -> bool {
-    estimate::fits_memory(&job.plan, &job.spec.policy, EMBEDDED_CLUSTER_BYTES)
+pub fn lack_for_audit(job: &CheckedJob) -> Option<&'static str> {
+    if !estimate::witness_fits_integers(&job.plan, &job.spec.policy) {
+        return Some("longer numbers than this system holds");
+    }
+    let fits_memory = estimate::fits_memory(&job.plan, &job.spec.policy, EMBEDDED_CLUSTER_BYTES);
+    (!fits_memory).then_some("more memory than is free")
 }
 
 /// Compares the memory that a job needs with what the connected workers have reported. Returns a warning if the job will

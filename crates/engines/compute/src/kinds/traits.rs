@@ -115,9 +115,10 @@ pub(crate) trait ComputeKind {
         false
     }
 
-    /// Finds out without computing whether no machine can make the witness of this formula.
-    fn check_witness(&self, _formula: Formula) -> Result<(), EngineError> {
-        Ok(())
+    /// Finds out without computing whether no machine can make the witness of this formula. Returns about the bits of
+    /// the longest exact sum that the witness needs, or 0 if it needs none.
+    fn check_witness(&self, _formula: Formula) -> Result<u64, EngineError> {
+        Ok(0)
     }
 
     /// The maximum size of a witness, or 0 if the audit needs none.

@@ -262,16 +262,19 @@ pub fn series_digits_with_witness(
     with_checks(decimals, control, |checks| prove_with_witness(formula, decimals, is_first, checks))
 }
 
-/// Finds out without computing whether a witness for so many decimals of a formula is out of reach.
+/// Finds out without computing whether a witness for so many decimals of a formula is out of reach. Returns about the bits
+/// of its longest exact sum.
 ///
 /// # Errors
 /// [`DigitsError::ExactSumsTooLong`], or [`DigitsError::Series`] if a series would need too many terms.
-pub fn check_witness(formula: &SeriesFormula, decimals: u64) -> Result<(), DigitsError> {
+pub fn check_witness(formula: &SeriesFormula, decimals: u64) -> Result<u64, DigitsError> {
+    let mut longest_bits = 0;
     for summand in &formula.summands {
         let series = &summand.series;
-        splitting::exact_bits(series, series.terms(digits_to_bits(decimals, LOG2_10))?)?;
+        let terms = series.terms(digits_to_bits(decimals, LOG2_10))?;
+        longest_bits = longest_bits.max(splitting::exact_bits(series, terms)?);
     }
-    Ok(())
+    Ok(longest_bits)
 }
 
 fn prove_with_witness(

@@ -54,8 +54,8 @@ impl ComputeKind for ClosedFormDigits {
         series_of_magnitude(&self.constant, formula, false).is_some()
     }
 
-    fn check_witness(&self, formula: Formula) -> Result<(), EngineError> {
-        let Some(series) = series_of_magnitude(&self.constant, formula, false) else { return Ok(()) };
+    fn check_witness(&self, formula: Formula) -> Result<u64, EngineError> {
+        let Some(series) = series_of_magnitude(&self.constant, formula, false) else { return Ok(0) };
         Ok(::digits::constants::check_witness(&series, self.decimals)?)
     }
 

@@ -53,8 +53,8 @@ impl ComputeKind for Digits {
         self.constant.series(formula).is_some()
     }
 
-    fn check_witness(&self, formula: Formula) -> Result<(), EngineError> {
-        let Some(series) = self.constant.series(formula) else { return Ok(()) };
+    fn check_witness(&self, formula: Formula) -> Result<u64, EngineError> {
+        let Some(series) = self.constant.series(formula) else { return Ok(0) };
         Ok(constants::check_witness(&series, self.decimals)?)
     }
 

@@ -48,8 +48,8 @@ impl ComputeKind for SeriesDigits {
         try_select_series(self, formula).is_some()
     }
 
-    fn check_witness(&self, formula: Formula) -> Result<(), EngineError> {
-        let Some(series) = try_select_series(self, formula) else { return Ok(()) };
+    fn check_witness(&self, formula: Formula) -> Result<u64, EngineError> {
+        let Some(series) = try_select_series(self, formula) else { return Ok(0) };
         Ok(constants::check_witness(series, self.decimals)?)
     }
 
