@@ -30,7 +30,10 @@ fn layout(bytes: usize) -> Layout {
 
 /// GMP cannot handle a failure.
 fn or_abort(block: *mut u8, bytes: usize) -> *mut c_void {
-    if block.is_null() { handle_alloc_error(layout(bytes)) } else { block.cast() }
+    if block.is_null() {
+        handle_alloc_error(layout(bytes));
+    }
+    block.cast()
 }
 
 extern "C" fn allocate(bytes: usize) -> *mut c_void {
