@@ -249,7 +249,7 @@ impl Follower {
         let mut client = client;
         let mut backoff = Backoff::new();
         loop {
-            let broken = match self.watch_once(&client).await {
+            let broken = match Box::pin(self.watch_once(&client)).await {
                 Ok(()) => return Ok(client),
                 Err(error) if error.is_broken() => error,
                 Err(error) => return Err(error),
