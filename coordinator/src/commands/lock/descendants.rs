@@ -116,7 +116,7 @@ fn live_processes() -> Vec<LiveProcess> {
     ps.args(["-A", "-o", "pid=", "-o", "state=", "-o", "ppid="]).stdout(std::process::Stdio::piped());
     let Ok(ps) = ps.spawn() else { return Vec::new() };
     let own = ps.id().to_string();
-    let listed = ps.wait_with_output().map(|output| output.stdout).unwrap_or_default();
+    let listed = ps.wait_with_output().map_or_default(|output| output.stdout);
     let read = |line: &str| {
         let mut fields = line.split_whitespace();
         parse(fields.next().filter(|id| *id != own)?, fields.next()?, fields.next()?)
