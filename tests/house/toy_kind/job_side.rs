@@ -104,6 +104,10 @@ impl TaskList for Squares {
 }
 
 impl TaskKind for SquareBlock {
+    fn subject(&self) -> String {
+        format!("the squares of {} to {}", self.first, self.last)
+    }
+
     fn outcome_bytes_max(&self) -> u64 {
         OUTCOME_OVERHEAD_BYTES_MAX
     }

@@ -46,6 +46,12 @@ pub fn has_switch(worker: &Capabilities, switch: &Switch) -> bool {
 }
 
 impl Task {
+    /// Describes the task in a few words, such as `1,000,000 decimals of pi`, for a worker that does not know its job.
+    #[must_use]
+    pub fn subject(&self) -> String {
+        self.kind().subject()
+    }
+
     /// Returns whether the task is part of a search that one point may decide.
     #[must_use]
     pub fn may_end_early(&self) -> bool {

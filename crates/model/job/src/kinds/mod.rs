@@ -18,7 +18,6 @@ pub mod programs;
 pub mod series;
 pub(crate) mod shortcuts;
 mod table_entry;
-mod task_subject;
 pub(crate) mod traits;
 pub(crate) mod value_difference;
 pub(crate) mod value_header;

@@ -326,6 +326,9 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
 /// A task's bytes hold everything that its outcome depends on, or its digest. Every formula on every engine must
 /// yield the same outcome.
 pub(crate) trait TaskKind {
+    /// See [`Task::subject`].
+    fn subject(&self) -> String;
+
     /// The maximum size of a correct outcome. A larger one is wrong without a vote.
     fn outcome_bytes_max(&self) -> u64;
 

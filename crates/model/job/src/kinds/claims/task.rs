@@ -128,7 +128,13 @@ impl<C: TaskConstant> Excerpts<C> {
     }
 }
 
+const SUBJECT: &str = "a check of a file of digits";
+
 impl TaskKind for Conversion {
+    fn subject(&self) -> String {
+        SUBJECT.to_owned()
+    }
+
     fn engines(&self) -> &'static [Engine] {
         engines(self.decimals)
     }
@@ -156,6 +162,10 @@ impl TaskKind for Conversion {
 }
 
 impl<C: TaskConstant<Digits: TaskKind>> TaskKind for FileComparison<C> {
+    fn subject(&self) -> String {
+        SUBJECT.to_owned()
+    }
+
     fn formulas(&self) -> &'static [Formula] {
         self.digits().formulas()
     }
@@ -194,6 +204,10 @@ impl<C: TaskConstant<Digits: TaskKind>> TaskKind for FileComparison<C> {
 }
 
 impl<C: TaskConstant<Digits: TaskKind>> TaskKind for RadixComparison<C> {
+    fn subject(&self) -> String {
+        SUBJECT.to_owned()
+    }
+
     fn formulas(&self) -> &'static [Formula] {
         self.computation().formulas()
     }
@@ -232,6 +246,10 @@ impl<C: TaskConstant<Digits: TaskKind>> TaskKind for RadixComparison<C> {
 }
 
 impl<C: TaskConstant<Digits: TaskKind>> TaskKind for Excerpts<C> {
+    fn subject(&self) -> String {
+        SUBJECT.to_owned()
+    }
+
     fn formulas(&self) -> &'static [Formula] {
         self.digits().formulas()
     }

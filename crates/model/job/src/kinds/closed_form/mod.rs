@@ -100,6 +100,10 @@ impl WorkKind for ClosedFormDigits {
 }
 
 impl TaskKind for ClosedFormDigits {
+    fn subject(&self) -> String {
+        self.summary()
+    }
+
     fn formulas(&self) -> &'static [Formula] {
         self.constant.formulas()
     }

@@ -69,6 +69,10 @@ impl WorkKind for Digits {
 }
 
 impl TaskKind for Digits {
+    fn subject(&self) -> String {
+        self.summary()
+    }
+
     fn formulas(&self) -> &'static [Formula] {
         self.constant.formulas()
     }

@@ -94,6 +94,10 @@ impl Batch {
 }
 
 impl TaskKind for Batch {
+    fn subject(&self) -> String {
+        "a list of expressions".to_owned()
+    }
+
     fn requested_work(&self, outcome: &Outcome) -> Vec<RequestedWork> {
         let Outcome::Answers(answers) = outcome else { return Vec::new() };
         let line = RequestingLine { agree_digits: self.agree_digits, work: self.work, answers: self.answers };

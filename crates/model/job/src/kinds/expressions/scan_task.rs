@@ -28,6 +28,7 @@ use crate::{
     capability::Need,
     kinds::traits::{Execution, TaskExtent, TaskKind, TaskSample, Weight},
     policy::AuditMethod,
+    strict_toml::quoted,
 };
 
 /// A task without loops whose ends are at most this far apart takes milliseconds.
@@ -328,6 +329,10 @@ impl ScanTask {
 }
 
 impl TaskKind for ScanTask {
+    fn subject(&self) -> String {
+        format!("a part of `{}`", quoted(self.statement.text()))
+    }
+
     fn engines(&self) -> &'static [Engine] {
         let has_kernel = !self.looks_on && self.scan().is_some_and(Scan::has_kernel);
         if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }

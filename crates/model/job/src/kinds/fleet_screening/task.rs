@@ -12,6 +12,10 @@ use crate::{
 };
 
 impl TaskKind for ScreeningTask {
+    fn subject(&self) -> String {
+        "a screening of this machine".to_owned()
+    }
+
     fn outcome_bytes_max(&self) -> u64 {
         MACHINE_REPORT_BYTES_MAX
     }

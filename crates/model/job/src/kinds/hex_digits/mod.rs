@@ -16,6 +16,7 @@ use wire::{
     domain::Engine,
     formula::Formula,
     limits::{HEX_AFTER_MAX, HEX_TERMS_MAX, OUTCOME_OVERHEAD_BYTES_MAX},
+    thousands::with_commas,
 };
 
 use crate::kinds::{
@@ -127,6 +128,10 @@ impl HexTerms {
 }
 
 impl TaskKind for HexTerms {
+    fn subject(&self) -> String {
+        format!("a part of the hexadecimal digits after place {}", with_commas(self.after))
+    }
+
     fn engines(&self) -> &'static [Engine] {
         &[Engine::Cpu, Engine::Gpu]
     }

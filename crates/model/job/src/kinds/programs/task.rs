@@ -167,6 +167,10 @@ impl ProgramTask {
 }
 
 impl TaskKind for ProgramTask {
+    fn subject(&self) -> String {
+        "runs of a user's program".to_owned()
+    }
+
     fn audits(&self) -> AuditMethod {
         // The check program does not apply to a fold, so the auditor repeats the fold instead.
         if self.is_checked { AuditMethod::SampledItems } else { AuditMethod::Nothing }

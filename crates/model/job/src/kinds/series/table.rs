@@ -143,6 +143,10 @@ impl WorkKind for SeriesDigits {
 }
 
 impl TaskKind for SeriesDigits {
+    fn subject(&self) -> String {
+        self.summary()
+    }
+
     fn formulas(&self) -> &'static [Formula] {
         &[Formula::FirstSeries, Formula::SecondSeries]
     }

@@ -13,6 +13,7 @@ use crate::{
         traits::{TaskExtent, TaskKind, Weight},
     },
     policy::AuditMethod,
+    strict_toml::quoted,
 };
 
 /// A range whose ends are at most this far apart takes milliseconds.
@@ -60,6 +61,10 @@ impl From<RangeTask> for RangeRecord {
 }
 
 impl TaskKind for RangeTask {
+    fn subject(&self) -> String {
+        format!("a part of the range of `{}`", quoted(self.body.text()))
+    }
+
     fn engines(&self) -> &'static [Engine] {
         let has_kernel = self.body.expression().is_ok_and(Expression::has_kernel);
         if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }
