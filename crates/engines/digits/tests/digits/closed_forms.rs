@@ -178,6 +178,17 @@ fn a_refusal_names_its_part() {
 }
 
 #[test]
+fn an_integer_exponent_is_limited_only_in_a_slow_part() {
+    let expected = truncated(&pi().exp(), 20);
+    assert_digits("(1 + pi * 10^-600)^(10^600)", &expected);
+    assert_digits("exp(10^700 * ln(1 + pi * 10^-700))", &expected);
+    for text in ["(1 + pi * 10^-700)^(10^700)", "(1^pi)^(10^700)", "(1 + pi * 10^-30)^floor(pi * 10^30)"] {
+        let said = refusal(text, 20);
+        assert!(said.contains("is refused: an exponent above 2^64"), "{text}: {said}");
+    }
+}
+
+#[test]
 #[ignore = "ci: takes some seconds"]
 fn a_slow_part_that_would_run_out_of_work_is_refused_with_the_decimals_that_it_reaches() {
     let text = "pi + integral(x in 0..1: exp(-x^2))";

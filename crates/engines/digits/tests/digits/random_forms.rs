@@ -6,7 +6,11 @@ use arithmetic::control::Control;
 use digits::constants::closed_form::digits;
 use job::closed_form::ClosedForm;
 use proptest::{prelude::*, test_runner::TestRunner};
-use rug::{Float, float::Constant, ops::Pow as _};
+use rug::{
+    Float,
+    float::{Constant, Special},
+    ops::Pow as _,
+};
 
 use crate::{closed_forms::truncated, fixtures::lowered};
 
@@ -52,13 +56,21 @@ fn ten_to(exponent: i32, like: &Float) -> Float {
     Float::with_val(like.prec(), 10).pow(exponent)
 }
 
+/// Is undefined for an integer exponent of 2^64 or more, which the evaluator of slow parts refuses.
+fn power_within_limit(x: Float, y: &Float) -> Float {
+    if y.is_integer() && y.get_exp() > Some(64) {
+        return Float::with_val(x.prec(), Special::Nan);
+    }
+    x.abs().pow(y)
+}
+
 const RULES: [Rule; 29] = [
     ("X + Y", |x, y| x + y),
     ("X - Y", |x, y| x - y),
     ("X * Y", |x, y| x * y),
     ("X / Y", |x, y| x / y),
     ("X^-3", |x, _| x.pow(-3)),
-    ("abs(X)^Y", |x, y| x.abs().pow(y)),
+    ("abs(X)^Y", power_within_limit),
     ("abs(X)^(5/6)", |x, _| x.abs().root(6).pow(5)),
     ("sqrt(X)", |x, _| x.sqrt()),
     ("root(X, 7)", |x, _| x.root(7)),
