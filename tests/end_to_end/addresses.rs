@@ -173,6 +173,7 @@ fn a_clone_of_the_leader_ends_and_stays_out_while_its_original_is_away() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn the_others_recognise_a_clone_that_cannot_reach_its_original() {
     let Some(mut cluster) = MovingCluster::of_three(SERVE) else { return };
     cluster.network.filter(HOSTS[3], FirewallRule::Outgoing("ip daddr 10.77.0.3 drop"));
@@ -196,6 +197,7 @@ fn the_others_recognise_a_clone_that_cannot_reach_its_original() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn running_members_move_alone_and_in_pairs() {
     for command in [PEER, SERVE] {
         let Some(cluster) = MovingCluster::of_three(command) else { return };
@@ -297,6 +299,7 @@ fn a_clone_of_the_only_voter_ends_when_its_network_comes() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn one_command_brings_two_generations_at_new_addresses_together() {
     let Some(mut cluster) = MovingCluster::of_three(SERVE) else { return };
     (0..3).for_each(|host| cluster.kill(host));

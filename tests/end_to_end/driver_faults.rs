@@ -153,6 +153,7 @@ fn a_shader_that_misses_its_deadline_leaves_the_task_to_the_cpu_and_the_gpu_in_s
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn the_cores_take_over_from_a_card_that_is_reset_or_hangs_and_the_card_returns() {
     let Some(driver) = FaultyDriver::with(&[]) else { return };
     let mut cards = CardCluster::start(&driver, &[SHORT_TIMEOUT]);

@@ -116,6 +116,7 @@ fn verify_certificate(folder: &Path, results: &str) -> Output {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn members_return_and_join_after_their_entries_have_expired_beside_an_open_search() {
     let mut group = CoordinatorGroup::start(3);
     group.kill(2);

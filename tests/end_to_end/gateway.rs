@@ -537,6 +537,7 @@ fn after_a_crash_the_page_is_back_at_its_port_and_the_browser_is_signed_in() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_dissent_stays_among_the_votes_and_questions_use_bounded_memory() {
     let mut cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);

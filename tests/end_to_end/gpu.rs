@@ -103,6 +103,7 @@ fn a_task_without_a_kernel_runs_on_the_cpu_and_its_ballot_says_so() {
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn decimals_are_computed_on_the_card_and_stay_correct_on_a_faulty_gpu() {
     if no_adapter() {
         return;

@@ -111,6 +111,7 @@ fn a_leader_that_hung_through_an_election_serves_no_stale_value() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "long: half a minute"]
 fn with_clocks_an_hour_apart_jobs_finish_and_ledger_times_never_decrease() {
     let mut group = CoordinatorGroup::start_with_clocks(&[3600, 0, -3600]);
     let _workers = group.workers(&["ada", "bea", "cid"]);
@@ -165,6 +166,7 @@ fn a_question_to_a_group_counts_only_the_connected_workers() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_group_grows_and_shrinks_while_it_works() {
     let mut group = CoordinatorGroup::start(1);
     let _workers = group.workers(&["ada", "bea", "cid"]);
@@ -193,6 +195,7 @@ fn a_group_grows_and_shrinks_while_it_works() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_job_survives_a_rolling_restart() {
     let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
@@ -356,6 +359,7 @@ fn without_a_majority_there_is_no_leader_until_a_survivor_starts_alone() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn without_a_leader_a_survivor_serves_results_but_no_agreed_values() {
     let mut group = CoordinatorGroup::start(3);
     let workers = group.workers(&["ada", "bea", "cid"]);

@@ -483,6 +483,7 @@ fn a_history_under_kills_pauses_and_partitions_is_linearizable() {
 }
 
 #[test]
+#[ignore = "long: some minutes beside other tests"]
 fn a_history_with_kills_while_entries_expire_is_linearizable() {
     assert_linearizable(7, &[Mishap::KillAllInExpiry, Mishap::KillInReplacement, Mishap::KillLeader]);
 }

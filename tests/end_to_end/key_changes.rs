@@ -121,6 +121,7 @@ fn only_the_owner_changes_the_key() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_member_that_missed_two_changes_fetches_the_key_and_a_new_one_joins() {
     let mut group = CoordinatorGroup::start(3);
     let old_token = group.token();

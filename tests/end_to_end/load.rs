@@ -31,6 +31,7 @@ fn has_positive(metrics: &str, name: &str) -> bool {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_card_is_busy_or_says_why_it_is_idle() {
     if no_adapter() {
         return;

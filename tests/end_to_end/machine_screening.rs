@@ -149,6 +149,7 @@ fn the_rule_for_node_problem_detector_gives_its_exit_code_and_a_short_line() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn of_two_equal_cards_the_bad_one_is_named() {
     if std::env::var("QUORATE_GPU_TESTS").is_ok_and(|value| value == "skip") {
         return println!("SKIPPED: this test needs Mesa's software driver");

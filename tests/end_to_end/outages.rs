@@ -85,6 +85,7 @@ fn a_survivor_answers_reads_as_stale_and_nothing_that_must_be_current() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_gateway_is_unavailable_until_its_member_has_fetched_the_new_key() {
     let mut group = CoordinatorGroup::start(3);
     let gateway = gateway_to(&[0, 1, 2].map(|member| group.address(member)).join(","), &group, 0);

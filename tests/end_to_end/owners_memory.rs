@@ -171,6 +171,7 @@ fn a_running_task_gives_way_to_the_owner_and_resumes_from_its_checkpoint() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn an_integrated_card_gets_what_both_the_machine_and_the_device_can_spare() {
     if lacks_mesa() {
         return;

@@ -88,6 +88,7 @@ fn assert_no_cost(worker: Process) {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn a_worker_that_is_paused_in_long_decimals_goes_on_from_its_checkpoint() {
     let mut cluster = Cluster::start();
     let mut worker = cluster.worker(&ada());

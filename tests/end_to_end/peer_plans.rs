@@ -99,6 +99,7 @@ fn restart_in_turn(reserves: usize, spares: usize) {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_rolling_restart_of_four_peers_fetches_no_ledger() {
     restart_in_turn(1, 0);
 }

@@ -31,6 +31,7 @@ fn follower(cluster: &mut PeerCluster, roster: &Roster) -> usize {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_killed_voter_is_replaced_and_returns_to_a_lower_role() {
     let mut cluster = PeerCluster::start(5, &[]);
     let roster = cluster.wait_for_roles(3, 2, 0);

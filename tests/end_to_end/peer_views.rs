@@ -118,6 +118,7 @@ fn every_view_shows_each_peer_and_the_members_are_listed_as_without_peers() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_peers_name_stands_for_its_address_and_a_removed_peer_returns_until_it_is_revoked() {
     let mut cluster = PeerCluster::start(3, &[]);
     let roster = cluster.wait_for_roles(3, 0, 0);

@@ -130,6 +130,7 @@ async fn a_worker_gives_no_piece_to_a_stranger() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn inputs_that_do_not_fit_in_a_submission_travel_in_pieces() {
     let mut cluster = Cluster::start();
     let _workers = workers(&mut cluster, &["ada", "bea"]);

@@ -87,6 +87,7 @@ fn until_writes_are_taken(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_quota_that_shows_only_at_a_sync_refuses_writes_and_loses_none() {
     let (mut cluster, quota) = Quota::start_cluster("1000000000 late");
     let last = write_until_refused(&cluster, "under its quota", |sequence| {

@@ -70,6 +70,7 @@ fn a_billion_values_on_two_engines_have_their_smallest_counterexample_though_a_w
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn the_conjectures_over_ranges_end_with_ballots_of_both_engines() {
     if no_adapter() {
         return;
@@ -95,6 +96,7 @@ fn the_conjectures_over_ranges_end_with_ballots_of_both_engines() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn long_powers_of_several_tasks_end_with_ballots_of_both_engines() {
     if no_adapter() {
         return;

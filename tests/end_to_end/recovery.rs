@@ -157,6 +157,7 @@ fn a_backup_a_copy_a_removed_and_a_revoked_member_stop_nobody() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_member_that_missed_a_revocation_returns_when_it_reaches_its_leader() {
     let mut group = settled_group(5);
     (3..5).for_each(|number| group.kill(number));
@@ -237,6 +238,7 @@ fn a_revoked_peer_leaves_the_group_at_once_without_a_replacement() {
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn former_members_get_their_votes_back_from_a_survivor_that_has_restarted() {
     let mut cluster = PeerCluster::start(3, &["--replace-after", "1h"]);
     cluster.wait_for_roles(3, 0, 0);

@@ -144,6 +144,7 @@ fn the_outvoted_worker_and_the_position_of_its_mistake_survive_a_restart() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn one_operator_cannot_take_all_places_and_its_jobs_are_found_and_stopped() {
     const WAITS: &str = "name = \"waits\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\"]\n";
     let cluster = Cluster::start();

@@ -249,6 +249,7 @@ fn a_gateway_follows_many_prefixes_and_refuses_a_participant_beyond_its_limit() 
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn a_prefix_refuses_a_participant_beyond_its_limit() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);

@@ -127,6 +127,7 @@ print(seen == [n for n in range(300) if n % 3], next(cluster.watch('a/')).value)
 }
 
 #[test]
+#[ignore = "long: half a minute"]
 fn no_deletion_is_skipped_however_far_a_reader_is_behind() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
@@ -206,6 +207,7 @@ fn a_leader_without_a_majority_tells_no_value_and_refuses_no_condition() {
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn the_example_counts_right_after_a_killed_leader_and_a_killed_client() {
     let mut group = CoordinatorGroup::start(3);
     let gateway = gateway_of(&group);

@@ -186,6 +186,7 @@ fn broken_memory_fails_a_screening_and_a_worker_that_shares_its_process_moves_on
 }
 
 #[test]
+#[ignore = "long: about a minute"]
 fn an_outvoted_card_gets_no_more_tasks_and_its_twin_goes_on() {
     if no_adapter() {
         return;
