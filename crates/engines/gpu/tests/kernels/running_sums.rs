@@ -236,6 +236,8 @@ fn only_the_exact_side_and_the_truth_enter_the_checksum_from_version_10() {
 }
 
 /// Checks that a card with this fault gives no outcome.
+///
+/// The CPU's random sample may be a single point. If only that sample can show the fault, every point must be wrong.
 fn assert_unsigned(drill: DeviceDrill, task: &ScanTask) {
     let run = |engine: &GpuEngine| engine.run(&Task::Scan(task.clone()), &Control::default());
     for (_, engine) in drilled(drill) {
@@ -249,7 +251,8 @@ fn assert_unsigned(drill: DeviceDrill, task: &ScanTask) {
 
 #[test]
 fn a_wrong_running_sum_is_never_signed() {
-    let task = later_task("for n in 1..=10^7: sum(k in 1..=n: k % 3 - 1) < 99", 1000, 3000);
+    // All terms are positive, so no point has the sum of an earlier one.
+    let task = later_task("for n in 1..=10^7: sum(k in 1..=n: k % 3 + 1) > -1", 1000, 3000);
     // The sum before each run is off by one.
     assert_unsigned(
         DeviceDrill::WrongCode("var carried = run.before;", "var carried = Value(run.before[0] + 1u);"),
@@ -262,7 +265,7 @@ fn a_wrong_running_sum_is_never_signed() {
 #[test]
 fn a_wrong_count_of_factors_in_the_first_pass_is_never_signed() {
     let task = with_pass(later_task(POLYA, 1 << 20, 3000), ScanPass::Terms);
-    assert_unsigned(DeviceDrill::WrongCode("power < CELL_POWERS_MAX", "power < 1u"), &task);
+    assert_unsigned(DeviceDrill::WrongCode("+ large + twos,", "+ large + twos + 1u,"), &task);
 }
 
 #[test]
